@@ -6,9 +6,11 @@ mod names;
 use std::cell::LazyCell;
 use std::cmp::Reverse;
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use serde::Serialize;
 
-use self::details::PartyDetails;
+use self::details::{PartyDetails, identifier_kind};
 use self::names::NameIndex;
 use crate::error::QueryError;
 use crate::list::{Entry, EntryKind, Format, IdentifierKind, MAX_NAME_CHARS, Watchlist, normalize_identifier};
@@ -59,6 +61,9 @@ pub struct Hit<'i> {
     pub score: u8,
     /// An explanation for the reviewing officer.
     pub reason: String,
+    /// The typed form of `reason`.
+    #[serde(skip)]
+    pub facts: Detail,
     /// The [`MATCHER_VERSION`] that produced the score.
     pub matcher_version: u32,
 }
@@ -135,9 +140,11 @@ impl Index {
         let hits = same_key.filter_map(|&(_, location)| {
             let listed = &self.entry(location).identifiers[location.item as usize];
             let other_scheme = is_imo && matches!(listed.kind, IdentifierKind::Passport | IdentifierKind::Tax);
-            let reason = format!("same {}: {}", listed.kind, listed.value);
-            (listed.value == value && !other_scheme)
-                .then(|| self.hit(location, MatchedOn::Identifier, &listed.value, 100, reason))
+            (listed.value == value && !other_scheme).then(|| {
+                let kind = identifier_kind(listed.kind);
+                let facts = detail!("match-same-identifier", kind, identifier = listed.value);
+                self.hit(location, MatchedOn::Identifier, &listed.value, 100, facts)
+            })
         });
         Ok(hits.collect())
     }
@@ -221,7 +228,7 @@ impl Index {
                         matched_on,
                         &listed.text,
                         100,
-                        format!("same vessel name: {name}"),
+                        detail!("match-same-vessel-name", name),
                     ));
                 }
             }
@@ -284,7 +291,7 @@ impl Index {
                 (false, 0) => MatchedOn::Name,
                 (false, _) => MatchedOn::Alias,
             };
-            self.hit(location, matched_on, &listed.text, name_match.score, name_match.reason)
+            self.hit(location, matched_on, &listed.text, name_match.score, name_match.facts)
         });
         hits.collect()
     }
@@ -299,7 +306,7 @@ impl Index {
         matched_on: MatchedOn,
         matched: &'i str,
         score: u8,
-        reason: String,
+        facts: Detail,
     ) -> Hit<'i> {
         Hit {
             list: location.list as usize,
@@ -308,7 +315,8 @@ impl Index {
             matched_on,
             matched,
             score,
-            reason,
+            reason: facts.to_string(),
+            facts,
             matcher_version: MATCHER_VERSION,
         }
     }

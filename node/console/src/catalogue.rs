@@ -2,9 +2,6 @@
 
 use std::cmp::Reverse;
 use std::collections::HashMap;
-use std::sync::LazyLock;
-
-use crate::language::{Language, language};
 
 /// Maximum number of lookups for one text, including its nested parts. This keeps the time linear in the text's length.
 const LOOKUPS_MAX: u32 = 32;
@@ -102,36 +99,4 @@ fn localize_number(text: &str) -> Option<String> {
     let digits = text.trim_end_matches(['%', ' ']);
     let is_number = digits.ends_with(|last: char| last.is_ascii_digit()) && digits.parse::<f64>().is_ok();
     is_number.then(|| text.replace('.', ","))
-}
-
-/// Translates the explanation of why a name matched a watch list, if the user's language is German and the catalogue
-/// has every part of it.
-pub(crate) fn translate_match_reason(text: &str) -> Option<String> {
-    static GERMAN: LazyLock<Catalogue> = LazyLock::new(|| Catalogue::from_po(include_str!("../texts/de/matches.po")));
-    if language() != Language::German {
-        return None;
-    }
-    let parts = text.split("; ").map(|part| {
-        let (words, score_penalty) = part.split_at(part.rfind(" (-").unwrap_or(part.len()));
-        Some(GERMAN.get(words)? + score_penalty)
-    });
-    Some(parts.collect::<Option<Vec<_>>>()?.join("; "))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::language::in_german;
-
-    #[test]
-    fn translates_match_reason_and_preserves_names() {
-        let english = r#""zarvo" sounds like "sarvo" (-4); legal form none, listed "ooo" (-2); same country RU"#;
-        let german = r#""zarvo" klingt wie "sarvo" (-4); Rechtsform: keine, gelistet: "ooo" (-2); gleiches Land RU"#;
-        assert_eq!(in_german(|| translate_match_reason(english)).unwrap(), german);
-        assert_eq!(translate_match_reason(english), None);
-        assert_eq!(
-            in_german(|| translate_match_reason("different word order (-1); a new reason")),
-            None
-        );
-    }
 }

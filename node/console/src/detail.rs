@@ -52,6 +52,13 @@ pub(crate) fn translate_finding(finding: &pb::Finding) -> Option<String> {
         .map_or_else(|| legacy::translate_detail(&finding.detail), translate)
 }
 
+pub(crate) fn translate_match(listed: &pb::WatchlistMatch) -> Option<String> {
+    listed
+        .facts
+        .as_ref()
+        .map_or_else(|| legacy::translate_match_reason(&listed.reason), translate)
+}
+
 /// Returns whether a finding's detail has figures that are meant for specialists.
 pub(crate) fn is_technical(finding: &pb::Finding) -> bool {
     finding
@@ -140,6 +147,19 @@ mod tests {
         );
         assert_eq!(translate(&known), None);
         assert_eq!(in_german(|| translate(&radiation("unknown"))), None);
+    }
+
+    #[test]
+    fn match_reason_is_parsed_only_without_facts() {
+        let mut listed = pb::WatchlistMatch {
+            reason: "same country RU".to_owned(),
+            ..Default::default()
+        };
+        assert_eq!(in_german(|| translate_match(&listed)).unwrap(), "gleiches Land RU");
+        let reason = Kind::Detail(facts("match-word-order", []));
+        let points = Kind::Number("1".to_owned());
+        listed.facts = Some(facts("match-deduction", [("reason", reason), ("points", points)]));
+        assert_eq!(in_german(|| translate_match(&listed)).unwrap(), "andere Wortfolge (-1)");
     }
 
     #[test]

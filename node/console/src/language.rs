@@ -453,7 +453,11 @@ mod tests {
         let files = files_under(concat!(env!("CARGO_MANIFEST_DIR"), "/../../actors/domain/texts/en").into());
         let english = String::from_iter(files.iter().map(|file| std::fs::read_to_string(file).unwrap()));
         let english = BTreeMap::from_iter(english.lines().filter_map(|line| line.split_once(" = ")));
-        for (key, names) in message_variables(include_str!("../texts/de/details.ftl")) {
+        let german = concat!(
+            include_str!("../texts/de/details.ftl"),
+            include_str!("../texts/de/matches.ftl")
+        );
+        for (key, names) in message_variables(german) {
             let sentence = key.strip_prefix("detail-").and_then(|id| english.get(id));
             let sentence = sentence.unwrap_or_else(|| panic!("{key} has no English sentence"));
             for name in names {

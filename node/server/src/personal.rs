@@ -198,6 +198,13 @@ impl PersonalData {
             .await
     }
 
+    /// Returns whether the cluster version allows records to hold typed details.
+    pub(crate) fn are_details_typed(&self) -> bool {
+        self.0
+            .consensus
+            .with_ledger(|ledger| ledger.is_rule_active(Rule::DetailsAreTyped))
+    }
+
     /// Like [`Self::put`], for a prebuilt record.
     pub(crate) async fn put_record(&self, record: Record) -> Result<Digest, Status> {
         if record.bytes().len() > CONTENT_MAX + portcullis_personal::SALT_BYTES {

@@ -139,12 +139,17 @@ pub fn mark_declined(result: &mut pb::ContainerResult, outcome: Effect, reason: 
 /// Like [`mark_declined`], with a typed detail.
 pub fn mark_declined_typed(result: &mut pb::ContainerResult, outcome: Effect, reason: &str, detail: Detail) {
     result.set_outcome(outcome);
+    result.refusal = Some(encode_document_refusal(reason, detail));
+}
+
+/// Encodes why a message or container was skipped or refused.
+pub fn encode_document_refusal(reason: &str, detail: Detail) -> pb::DocumentRefusal {
     let (detail, facts) = detail.into_fields();
-    result.refusal = Some(pb::DocumentRefusal {
+    pb::DocumentRefusal {
         reason: reason.to_owned(),
         detail,
         facts: facts.as_ref().map(encode_detail),
-    });
+    }
 }
 
 /// Records the outcome of a container's command in `result`. A command numbered below `first_command` came from an

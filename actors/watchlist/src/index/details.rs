@@ -1,7 +1,10 @@
 //! Compares a party's countries and identifiers with those of a list entry. A shared detail supports a name match. A
 //! mismatch never lowers the score, because a listed party can declare any address.
 
-use crate::list::{Entry, normalize_identifier};
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
+
+use crate::list::{Entry, IdentifierKind, normalize_identifier};
 use crate::read::cell_numbers::extract_identifiers;
 
 /// Countries that are frequent on sanctions lists. Each item is an ISO 3166-1 code, followed by the words that identify
@@ -38,19 +41,32 @@ impl PartyDetails {
     }
 
     /// Returns a description of an identifier or country that `entry` shares with the party, if any.
-    pub(super) fn shared_with(&self, entry: &Entry) -> Option<String> {
+    pub(super) fn shared_with(&self, entry: &Entry) -> Option<Detail> {
         if let Some(number) = entry
             .identifiers
             .iter()
             .find(|identifier| self.identifiers.contains(&identifier.value))
         {
-            return Some(number.to_string());
+            let kind = identifier_kind(number.kind);
+            return Some(detail!("match-shared-identifier", kind, identifier = number.value));
         }
         let countries = entry.countries.iter().filter(|_| !self.countries.is_empty());
         let code = countries
             .flat_map(|name| country_codes(name))
             .find(|code| self.countries.contains(code))?;
-        Some(format!("country {code}"))
+        Some(detail!("match-shared-country", country = code))
+    }
+}
+
+pub(super) fn identifier_kind(kind: IdentifierKind) -> Detail {
+    match kind {
+        IdentifierKind::Imo => detail!("match-identifier-imo"),
+        IdentifierKind::Container => detail!("match-identifier-container"),
+        IdentifierKind::Registration => detail!("match-identifier-registration"),
+        IdentifierKind::Tax => detail!("match-identifier-tax"),
+        IdentifierKind::Eori => detail!("match-identifier-eori"),
+        IdentifierKind::Passport => detail!("match-identifier-passport"),
+        IdentifierKind::Other => detail!("match-identifier-other"),
     }
 }
 

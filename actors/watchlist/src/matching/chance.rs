@@ -1,6 +1,9 @@
 //! Detects chance matches. On a long list, many ordinary names resemble some entry by coincidence. Such matches are
 //! inexact, and rest on one short word or on common words.
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
+
 use super::name::{Name, Role, Word};
 use super::vocabulary::VOCABULARY;
 use super::{Comparison, DEFAULT_THRESHOLD, Difference, DifferenceKind, legal_forms_conflict};
@@ -30,7 +33,7 @@ pub(super) fn reason(
     kind: EntryKind,
     comparison: &Comparison,
     embedded: bool,
-) -> Option<&'static str> {
+) -> Option<Detail> {
     let has_difference = |kind| comparison.differences.iter().any(|difference| difference.kind == kind);
     let sounds_different = |pair: &Difference| pair.cost > MAX_HOMOPHONE_COST;
     let is_rare_pair = |pair: &&Difference| {
@@ -60,13 +63,13 @@ pub(super) fn reason(
             || has_difference(DifferenceKind::WeakAlias)
             || embedded && (has_difference(DifferenceKind::LegalForms) || has_difference(DifferenceKind::WordOrder)))
     {
-        return Some("only common words or a few letters match");
+        return Some(detail!("match-chance-common-words"));
     }
     if has_extra_word && (has_difference(DifferenceKind::Numbers) || rare_pairs().all(sounds_different)) {
-        return Some("only one rare word is alike, and the names differ twice");
+        return Some(detail!("match-chance-two-differences"));
     }
     if (is_weak_evidence || is_inexact) && legal_forms_differ(query, listed) {
-        return Some("no rare word is the same, and the legal forms differ");
+        return Some(detail!("match-chance-legal-forms"));
     }
     let [pair] = comparison.required_pairs[..] else {
         return None;
@@ -86,9 +89,9 @@ pub(super) fn reason(
         || is_weak_evidence && adds_legal_form
         || has_difference(DifferenceKind::WeakAlias) && comparison.differences.len() > 1;
     if is_non_company && (adds_legal_form || has_extra_word) {
-        return Some("only one word is alike, and the entry is no company");
+        return Some(detail!("match-chance-no-company"));
     }
-    differs.then_some("only one word is alike, and the names differ")
+    differs.then(|| detail!("match-chance-one-word"))
 }
 
 /// Returns the roles of the words outside the `matched` mask.

@@ -18,6 +18,8 @@ pub(crate) mod spelling;
 pub(crate) mod vessel;
 mod vocabulary;
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use serde::Serialize;
 
 use self::name::{MIN_PATTERN_LETTERS, Name, Role, Span, Word};
@@ -48,6 +50,9 @@ pub struct NameMatch {
     pub score: u8,
     /// A description of each difference and its cost in points.
     pub reason: String,
+    /// The typed form of `reason`.
+    #[serde(skip)]
+    pub facts: Detail,
 }
 
 /// Compares a name, or a longer text that may contain one, with a listed name of the given kind.
@@ -445,42 +450,40 @@ fn match_words(a: &Word, b: &Word, personal: bool) -> Option<(DifferenceKind, u3
 
 impl Comparison {
     /// Explains the score. Words are quoted in normalised form, with query words before listed words.
-    fn reason(&self, query: &Name, listed: &Name) -> String {
+    fn reasons(&self, query: &Name, listed: &Name) -> Vec<Detail> {
         if self.differences.is_empty() {
-            return "same name after normalisation".to_owned();
+            return vec![detail!("match-same-name")];
         }
         let words = |name: &Name, set| match set {
-            0 => "none".to_owned(),
-            _ => format!(
-                "\"{}\"",
-                Vec::from_iter(name.words_in(set).map(|word| word.text.as_str())).join(" ")
-            ),
+            0 => detail!("match-no-words"),
+            _ => {
+                let words = Vec::from_iter(name.words_in(set).map(|word| word.text.as_str())).join(" ");
+                detail!("match-words", words)
+            }
         };
         let parts = self.differences.iter().map(|difference| {
-            let (a, b) = (
-                words(query, difference.query_mask),
-                words(listed, difference.listed_mask),
-            );
-            let text = match difference.kind {
-                DifferenceKind::Same | DifferenceKind::Spacing => format!("{a} is {b} with different spacing"),
-                DifferenceKind::Transliteration => format!("{a} sounds like {b}"),
-                DifferenceKind::Spelling => format!("{a} is spelt {b} on the list"),
+            let declared = words(query, difference.query_mask);
+            let listed = words(listed, difference.listed_mask);
+            let reason = match difference.kind {
+                DifferenceKind::Same | DifferenceKind::Spacing => detail!("match-spacing", declared, listed),
+                DifferenceKind::Transliteration => detail!("match-transliteration", declared, listed),
+                DifferenceKind::Spelling => detail!("match-spelling", declared, listed),
                 DifferenceKind::Shortened | DifferenceKind::Abbreviated => {
-                    format!("{a} and {b} match as an initial or abbreviation")
+                    detail!("match-abbreviation", declared, listed)
                 }
-                DifferenceKind::Truncated => "the name fills its field and may be cut off".to_owned(),
-                DifferenceKind::Acronym => format!("{a} and {b} match by their initials"),
-                DifferenceKind::OnlyInQuery => format!("{a} is not in the listed name"),
-                DifferenceKind::OnlyInList => format!("the listed name also has {b}"),
-                DifferenceKind::OtherWords => format!("two rare words agree; other words {a}, listed {b}"),
-                DifferenceKind::Numbers => format!("number {a}, listed {b}"),
-                DifferenceKind::LegalForms => format!("legal form {a}, listed {b}"),
-                DifferenceKind::WordOrder => "different word order".to_owned(),
-                DifferenceKind::WeakEvidence => "the shared part is short or generic".to_owned(),
-                DifferenceKind::WeakAlias => "the list marks this alias as weak".to_owned(),
+                DifferenceKind::Truncated => detail!("match-truncated"),
+                DifferenceKind::Acronym => detail!("match-acronym", declared, listed),
+                DifferenceKind::OnlyInQuery => detail!("match-only-declared", declared),
+                DifferenceKind::OnlyInList => detail!("match-only-listed", listed),
+                DifferenceKind::OtherWords => detail!("match-other-words", declared, listed),
+                DifferenceKind::Numbers => detail!("match-numbers", declared, listed),
+                DifferenceKind::LegalForms => detail!("match-legal-forms", declared, listed),
+                DifferenceKind::WordOrder => detail!("match-word-order"),
+                DifferenceKind::WeakEvidence => detail!("match-weak-evidence"),
+                DifferenceKind::WeakAlias => detail!("match-weak-alias"),
             };
-            format!("{text} (-{})", difference.cost)
+            detail!("match-deduction", reason, points = difference.cost)
         });
-        Vec::from_iter(parts).join("; ")
+        parts.collect()
     }
 }

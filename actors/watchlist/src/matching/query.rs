@@ -2,6 +2,9 @@
 
 use std::borrow::Cow;
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::{Detail, Value};
+
 use super::name::{self, MAX_WORDS, Name, Role, Word, range_mask};
 use super::{Comparison, NameMatch, chance, compare, match_spans, match_words, shared_letters};
 use crate::list::EntryKind;
@@ -35,7 +38,7 @@ pub(crate) enum Corroboration {
     /// The list is too short for chance matches.
     ShortList,
     /// The party and the entry share this country or identifier.
-    Shared(String),
+    Shared(Detail),
 }
 
 impl Query {
@@ -104,16 +107,12 @@ impl Query {
                 if score < min_score || may_be_chance && !is_distinctive_match(&part, listed, &comparison) {
                     continue;
                 }
-                let mut reason = comparison.reason(&part, listed);
-                if cost > 0 {
-                    let words = Vec::from_iter(part.words.iter().map(|word| word.original())).join(" ");
-                    reason = format!("\"{words}\" is part of a longer text (-{cost}); {reason}");
-                }
                 let lacks_end_delimiter = mask & 1 == 1
                     && name
                         .words_in(mask << 1 & !mask)
                         .any(|next| !next.after_break && !next.is_party_marker);
-                if let Some(chance_reason) = chance::reason(
+                let mut last_reason = None;
+                if let Some(reason) = chance::reason(
                     &part,
                     listed,
                     kind,
@@ -122,20 +121,34 @@ impl Query {
                 ) {
                     match corroboration() {
                         Corroboration::None => {
-                            reason = format!("{reason}; {chance_reason} (-{})", chance::cost(score));
+                            last_reason = Some(detail!("match-deduction", reason, points = chance::cost(score)));
                             score -= chance::cost(score);
                         }
                         Corroboration::ShortList => {}
-                        Corroboration::Shared(detail) => reason = format!("{reason}; same {detail}"),
+                        Corroboration::Shared(shared) => last_reason = Some(shared),
                     }
                 }
                 if score >= min_score {
-                    best = Some(NameMatch { score, reason });
+                    let reasons = part_reason(&part, cost)
+                        .into_iter()
+                        .chain(comparison.reasons(&part, listed));
+                    let facts = detail!("match-reasons", reasons = Value::list("; ", reasons.chain(last_reason)));
+                    let reason = facts.to_string();
+                    best = Some(NameMatch { score, reason, facts });
                 }
             }
         }
         best
     }
+}
+
+/// Explains the deduction, if any, for matching only a part of the text.
+fn part_reason(part: &Name, points: u8) -> Option<Detail> {
+    (points > 0).then(|| {
+        let words = Vec::from_iter(part.words.iter().map(|word| word.original())).join(" ");
+        let reason = detail!("match-in-longer-text", words);
+        detail!("match-deduction", reason, points)
+    })
 }
 
 /// Returns the word masks that may form a complete name, with their costs. A name starts at the start of the text or

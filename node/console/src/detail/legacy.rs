@@ -1,4 +1,5 @@
-//! Reads the English sentences of findings and alarms without facts, such as those from before cluster version 7.
+//! Reads the English sentences of findings, alarms and watch-list matches without facts, such as those from before
+//! cluster version 7.
 
 use std::sync::LazyLock;
 
@@ -10,6 +11,21 @@ pub(super) fn translate_detail(text: &str) -> Option<String> {
     static GERMAN: LazyLock<Catalogue> =
         LazyLock::new(|| Catalogue::from_po(include_str!("../../texts/de/details.po")));
     (language() == Language::German && text.contains(char::is_lowercase)).then(|| GERMAN.get(text))?
+}
+
+/// Translates the explanation of why a name matched a watch list, if the user's language is German and the catalogue
+/// has every part of it.
+pub(super) fn translate_match_reason(text: &str) -> Option<String> {
+    static GERMAN: LazyLock<Catalogue> =
+        LazyLock::new(|| Catalogue::from_po(include_str!("../../texts/de/matches.po")));
+    if language() != Language::German {
+        return None;
+    }
+    let parts = text.split("; ").map(|part| {
+        let (words, score_penalty) = part.split_at(part.rfind(" (-").unwrap_or(part.len()));
+        Some(GERMAN.get(words)? + score_penalty)
+    });
+    Some(parts.collect::<Option<Vec<_>>>()?.join("; "))
 }
 
 /// Replaces internal stage names in an alarm's English detail with plain words. The detail is replicated state, so it
@@ -67,6 +83,18 @@ mod tests {
         assert_eq!(
             readable_alarm_detail("A1 left and is under_review; gate west"),
             "A1 left while held for review; gate west"
+        );
+    }
+
+    #[test]
+    fn translates_match_reason_and_preserves_names() {
+        let english = r#""zarvo" sounds like "sarvo" (-4); legal form none, listed "ooo" (-2); same country RU"#;
+        let german = r#""zarvo" klingt wie "sarvo" (-4); Rechtsform: keine, gelistet: "ooo" (-2); gleiches Land RU"#;
+        assert_eq!(in_german(|| translate_match_reason(english)).unwrap(), german);
+        assert_eq!(translate_match_reason(english), None);
+        assert_eq!(
+            in_german(|| translate_match_reason("different word order (-1); a new reason")),
+            None
         );
     }
 }

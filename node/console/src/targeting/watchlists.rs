@@ -225,7 +225,7 @@ fn listed_entry_rows(listed: &pb::WatchlistMatch) -> Markup {
         dd { (listed.list) @if !listed.programmes.is_empty() { ": " (listed.programmes.join(", ")) } }
         @if !listed.reason.is_empty() {
             dt { (say!("hits-why")) }
-            @if let Some(reason) = crate::catalogue::translate_match_reason(&listed.reason) { dd { (reason) } } @else { dd lang="en" { (listed.reason) } }
+            @if let Some(reason) = crate::detail::translate_match(listed) { dd { (reason) } } @else { dd lang="en" { (listed.reason) } }
         }
     }
 }

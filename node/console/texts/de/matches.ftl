@@ -1,1 +1,39 @@
-# The reasons for a watch-list match are stored as text, so matches.po translates them.
+# The reasons for a watch-list match.
+
+detail-match-same-name = gleicher Name nach Vereinheitlichung der Schreibweise
+detail-match-no-words = keine
+detail-match-words = "{ $words }"
+detail-match-spacing = { $declared } ist { $listed } mit anderer Worttrennung
+detail-match-transliteration = { $declared } klingt wie { $listed }
+detail-match-spelling = { $declared } steht als { $listed } auf der Liste
+detail-match-abbreviation = { $declared } und { $listed } passen als Initiale oder Abkürzung
+detail-match-truncated = der Name füllt sein Feld und ist vielleicht abgeschnitten
+detail-match-acronym = { $declared } und { $listed } passen nach ihren Anfangsbuchstaben
+detail-match-only-declared = { $declared } fehlt im gelisteten Namen
+detail-match-only-listed = der gelistete Name enthält auch { $listed }
+detail-match-other-words = zwei seltene Wörter stimmen überein; übrige Wörter: { $declared }, gelistet: { $listed }
+detail-match-numbers = Nummer: { $declared }, gelistet: { $listed }
+detail-match-legal-forms = Rechtsform: { $declared }, gelistet: { $listed }
+detail-match-word-order = andere Wortfolge
+detail-match-weak-evidence = der gemeinsame Teil ist kurz oder allgemein
+detail-match-weak-alias = die Liste führt diesen Aliasnamen als unsicher
+detail-match-deduction = { $reason } (-{ $points })
+detail-match-chance-common-words = nur häufige Wörter oder wenige Buchstaben stimmen überein
+detail-match-chance-two-differences = nur ein seltenes Wort ist ähnlich, und die Namen weichen zweimal ab
+detail-match-chance-legal-forms = kein seltenes Wort ist gleich, und die Rechtsformen weichen ab
+detail-match-chance-no-company = nur ein Wort ist ähnlich, und der Eintrag ist kein Unternehmen
+detail-match-chance-one-word = nur ein Wort ist ähnlich, und die Namen weichen ab
+detail-match-reasons = { $reasons }
+detail-match-in-longer-text = "{ $words }" ist Teil eines längeren Textes
+detail-match-shared-identifier = gleiche { $kind } { $identifier }
+detail-match-shared-country = gleiches Land { $country }
+detail-match-identifier-imo = IMO-Nummer
+detail-match-identifier-container = Containernummer
+detail-match-identifier-registration = Registernummer
+detail-match-identifier-tax = Steuernummer
+detail-match-identifier-eori = EORI-Nummer
+detail-match-identifier-passport = Passnummer
+detail-match-identifier-other = Kennung
+detail-match-same-identifier = gleiche { $kind }: { $identifier }
+detail-match-same-vessel-name = gleicher Schiffsname: { $name }
+detail-match-partner-identifier = gleiche Kennung auf der Liste der Partnerbehörde

@@ -2,11 +2,17 @@
 
 use std::collections::BTreeSet;
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use portcullis_domain::codec::{from_bytes, to_bytes};
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::id::{Digest, ListName};
 use portcullis_domain::manifest::{PartyDetails, PartyRole};
 use portcullis_proto::v1 as pb;
 use portcullis_watchlist::{EntryKind, Format, Hit, MatchedOn};
 pub(super) use portcullis_watchlist::{Field, MIN_LOCAL_ID_DIGITS};
+use portcullis_wire::detail::encode_detail;
 use serde::{Deserialize, Serialize};
 
 use super::lists::IndexedList;
@@ -71,6 +77,9 @@ pub(crate) struct MatchedEntry {
     pub(crate) exact: bool,
     pub(crate) score: u32,
     reason: String,
+    /// The typed form of `reason`, as Base64 of its canonical bytes. It is stored from cluster version 7.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) facts: Option<String>,
     pub(crate) matcher_version: u32,
     addresses: Vec<String>,
     countries: Vec<String>,
@@ -88,6 +97,7 @@ impl MatchedEntry {
             exact: hit.matched_on == MatchedOn::Identifier,
             score: hit.score.into(),
             reason: hit.reason.clone(),
+            facts: Some(STANDARD.encode(to_bytes(&hit.facts))),
             matcher_version: hit.matcher_version,
             addresses: hit.entry.addresses.clone(),
             countries: hit.entry.countries.clone(),
@@ -112,6 +122,9 @@ impl MatchedEntry {
     }
 
     pub(crate) fn encode(self, list: &ListName, version: Digest) -> pb::WatchlistMatch {
+        let facts = self
+            .facts
+            .and_then(|text| from_bytes::<Detail>(&STANDARD.decode(text).ok()?).ok());
         pb::WatchlistMatch {
             list: list.to_string(),
             version: version.0.to_vec().into(),
@@ -123,6 +136,7 @@ impl MatchedEntry {
             exact: self.exact,
             score: self.score,
             reason: self.reason,
+            facts: facts.as_ref().map(encode_detail),
             matcher_version: self.matcher_version,
             addresses: self.addresses,
             countries: self.countries,
@@ -235,6 +249,7 @@ pub(super) fn find(name: &ListName, list: &IndexedList, declared: &DeclaredValue
 /// Returns the dismissal key and record for a hit on a partner's list. Partners do not disclose details of the entry.
 pub(super) fn partner_hit(list: &ListName, field: Field, value: &str) -> (String, HitRecord) {
     let identifier = portcullis_watchlist::normalize_identifier(value);
+    let facts = detail!("match-partner-identifier");
     let record = HitRecord {
         field: field.as_str().to_owned(),
         declared: value.to_owned(),
@@ -246,7 +261,8 @@ pub(super) fn partner_hit(list: &ListName, field: Field, value: &str) -> (String
             matched: identifier.clone(),
             exact: true,
             score: 100,
-            reason: "same identifier on the partner's list".to_owned(),
+            reason: facts.to_string(),
+            facts: Some(STANDARD.encode(to_bytes(&facts))),
             matcher_version: portcullis_watchlist::MATCHER_VERSION,
             ..MatchedEntry::default()
         },
@@ -356,6 +372,22 @@ mod tests {
         let stored = r#"{"field":"importer","declared":"Zarvenko","listed":{"entry_name":"ZARVENKO","score":100,"matcher_version":1}}"#;
         let record: HitRecord = serde_json::from_str(stored).unwrap();
         assert_eq!((record.declared.as_str(), record.listed.score), ("Zarvenko", 100));
+    }
+
+    #[test]
+    fn a_stored_reason_is_shown_with_or_without_facts() {
+        let list: ListName = "partner".parse().unwrap();
+        for is_typed in [true, false] {
+            let (_, mut record) = partner_hit(&list, Field::Seal, "SL1");
+            record.listed.facts.take_if(|_| !is_typed);
+            let stored = serde_json::to_string(&record).unwrap();
+            assert_eq!(stored.contains("facts"), is_typed);
+            let record: HitRecord = serde_json::from_str(&stored).unwrap();
+            let shown = record.listed.encode(&list, Digest::of(b""));
+            assert_eq!(shown.reason, "same identifier on the partner's list");
+            let id = shown.facts.map(|facts| facts.id);
+            assert_eq!(id.as_deref(), is_typed.then_some("match-partner-identifier"));
+        }
     }
 
     #[test]

@@ -224,9 +224,12 @@ pub(super) async fn store_new_hits(
         .as_ref()
         .map_or(0, |selection| selection.hits().count());
     let (mut new_hits, mut seen) = (Vec::new(), BTreeSet::new());
-    for (list, key, record) in found {
+    for (list, key, mut record) in found {
         if logged_count + new_hits.len() >= HITS_MAX {
             break;
+        }
+        if !personal.are_details_typed() {
+            record.listed.facts = None;
         }
         // A party with several roles produces the same hit several times.
         if !seen.insert((record.declared.clone(), key.clone())) {

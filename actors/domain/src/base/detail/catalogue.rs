@@ -13,7 +13,7 @@ const SEPARATOR_MAX_BYTES: usize = 16;
 
 /// Loads the catalogue in a directory of `texts/`.
 macro_rules! embedded {
-    ($directory:literal) => { embedded!($directory: "control", "detectors", "documents", "node", "visits") };
+    ($directory:literal) => { embedded!($directory: "control", "detectors", "documents", "matches", "node", "visits") };
     ($directory:literal: $($file:literal),*) => {
         LazyLock::new(|| Catalogue::new(&[$(include_str!(concat!("../../../texts/", $directory, "/", $file, ".ftl"))),*]))
     };

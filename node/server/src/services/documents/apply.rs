@@ -7,6 +7,7 @@ use portcullis_actors::block_in_place;
 use portcullis_consensus::ProposeError;
 use portcullis_domain::codec::to_bytes;
 use portcullis_domain::command::{CommandBody, DocumentCommand, ExternalBody, ExternalCommand, StoredDocument};
+use portcullis_domain::detail;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::{CommandNo, Digest, InspectionNo, RequestId};
 use portcullis_domain::ledger::Ledger;
@@ -15,7 +16,7 @@ use portcullis_domain::version::Rule;
 use portcullis_personal::Record;
 use portcullis_proto::v1 as pb;
 use portcullis_wire::context::Context;
-use portcullis_wire::document::{Submission, mark_declined, record_step_outcome};
+use portcullis_wire::document::{Submission, encode_document_refusal, mark_declined, record_step_outcome};
 use portcullis_wire::status::{self, WriteFailure};
 use tokio::time::timeout;
 use tonic::Status;
@@ -159,11 +160,8 @@ impl ApplyAttempt<'_> {
         } else if !message.items.is_empty() {
             return self.write(marker, DocumentCommand::End).await;
         }
-        message.header.refusal = Some(pb::DocumentRefusal {
-            reason: "UNKNOWN_CONTAINER".to_owned(),
-            detail: "no open announcement is from a message with this sender, type, number and voyage".to_owned(),
-            facts: None,
-        });
+        let detail = detail!("document-cancellation-unmatched");
+        message.header.refusal = Some(encode_document_refusal("UNKNOWN_CONTAINER", detail));
         Ok(())
     }
 

@@ -3,6 +3,7 @@
 use portcullis_detectors::declaration::DeclaredContainer;
 use portcullis_domain::command::{DocumentCommand, ReportCommand, Revision};
 use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::document::{MessageReference, check_format};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::{Finding, FindingCode};
@@ -16,7 +17,7 @@ use portcullis_edifact::{self as edifact, Action, MessageFunction, ReadOptions, 
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::ContainerOutcome::{Refused, Skipped};
 use portcullis_wire::InvalidField;
-use portcullis_wire::document::{Submission, add_findings};
+use portcullis_wire::document::{Submission, add_findings, encode_document_refusal};
 
 use super::read::{Document, Item, Message, PortContext, declaration_item, top_findings, unreadable_content};
 use super::refusals::{TEST_MESSAGE, empty_report};
@@ -192,15 +193,10 @@ fn references(submission: &Submission, message: &edifact::Message, revision: Rev
 }
 
 /// Returns the reason if messages of this type cannot be cancelled.
-fn cancellation_refusal(message_type: edifact::MessageType) -> Option<&'static str> {
+fn cancellation_refusal(message_type: edifact::MessageType) -> Option<Detail> {
     match message_type {
-        edifact::MessageType::Codeco => Some(
-            "a recorded gate move cannot be cancelled; ask customs to put a container on hold that has not left, or withdraw one that has not come",
-        ),
-        edifact::MessageType::Coarri => Some(
-            "a COARRI cannot be cancelled; ask customs to put a container on hold that was not loaded, or withdraw one that was not \
-             discharged",
-        ),
+        edifact::MessageType::Codeco => Some(detail!("document-gate-move-not-cancellable")),
+        edifact::MessageType::Coarri => Some(detail!("document-coarri-not-cancellable")),
         _ => None,
     }
 }
@@ -213,21 +209,17 @@ fn message_header(message: &edifact::Message, function: pb::MessageFunction) -> 
         function: function.into(),
         ..pb::DocumentMessage::default()
     };
-    header.refusal = message.refusal.clone().map(|detail| pb::DocumentRefusal {
-        reason: "INVALID_ARGUMENT".to_owned(),
-        detail,
-        facts: None,
-    });
+    header.refusal = message
+        .refusal
+        .clone()
+        .map(|cause| encode_document_refusal("INVALID_ARGUMENT", detail!("document-message-invalid", cause)));
     add_findings(&mut header.findings, &message.findings);
     if message.items.is_empty()
         && message.skipped.is_empty()
         && matches!(message.function, MessageFunction::Cancel | MessageFunction::Delete)
     {
-        header.refusal = cancellation_refusal(message.message_type).map(|reason| pb::DocumentRefusal {
-            reason: "WRONG_STAGE".to_owned(),
-            detail: reason.to_owned(),
-            facts: None,
-        });
+        header.refusal =
+            cancellation_refusal(message.message_type).map(|detail| encode_document_refusal("WRONG_STAGE", detail));
     }
     header
 }
@@ -264,8 +256,20 @@ fn skipped_item(submission: &Submission, port: &PortContext<'_>, skipped: edifac
             skipped.segment as u64,
             outcome,
             reason,
-            skipped.reason.to_string(),
+            skip_detail(&skipped.reason),
         )
+    }
+}
+
+fn skip_detail(reason: &SkipReason) -> Detail {
+    match reason {
+        SkipReason::OtherPort(port) => detail!("container-skipped-other-port", port),
+        SkipReason::NotAContainer(qualifier) => detail!("container-skipped-other-equipment", qualifier),
+        SkipReason::Invalid(cause) => detail!("document-container-invalid", cause),
+        SkipReason::Restow => detail!("container-skipped-restow"),
+        SkipReason::Shortlanded => detail!("container-skipped-shortlanded"),
+        SkipReason::Test => detail!("document-test-message"),
+        SkipReason::Elsewhere(port) => detail!("document-report-from-other-port", port),
     }
 }
 
@@ -277,7 +281,7 @@ struct MessageContext<'a> {
     earlier_reference: String,
     own_reference: String,
     ready_at: Option<Timestamp>,
-    cancellation_refusal: Option<&'static str>,
+    cancellation_refusal: Option<Detail>,
     vessel: String,
     shared_findings: Vec<Finding>,
 }
@@ -296,8 +300,8 @@ impl MessageContext<'_> {
         let supports_visits = self.port.supports_visits();
         match item.action {
             Action::Discharged(_) if !supports_visits => {
-                let detail = format!("a discharge report needs cluster version {VISITS_VERSION}; finish the upgrade");
-                builder.declined(Refused, "VERSION_NOT_ACTIVE", &detail)
+                let detail = detail!("document-discharge-needs-version", version = VISITS_VERSION);
+                builder.declined(Refused, "VERSION_NOT_ACTIVE", detail)
             }
             Action::Declare(manifest) | Action::Plan(manifest) | Action::Discharged(manifest) => {
                 builder.announce(manifest)
@@ -306,7 +310,7 @@ impl MessageContext<'_> {
             Action::GateIn(_) => builder.declined(
                 Skipped,
                 "GATE_IN",
-                &format!("gate-ins are recorded from cluster version {VISITS_VERSION} on"),
+                detail!("document-gate-in-needs-version", version = VISITS_VERSION),
             ),
             Action::StatusChanged(manifest) => builder.status_change(manifest),
             Action::GateOut(gate_move) => {
@@ -334,14 +338,8 @@ impl ItemBuilder<'_> {
         Item::new(&self.equipment, self.position, &self.findings, Some(command))
     }
 
-    fn declined(&self, outcome: pb::ContainerOutcome, reason: &str, detail: &str) -> Item {
-        Item::declined(
-            self.equipment.to_string(),
-            self.position,
-            outcome,
-            reason,
-            detail.to_owned(),
-        )
+    fn declined(&self, outcome: pb::ContainerOutcome, reason: &str, detail: Detail) -> Item {
+        Item::declined(self.equipment.to_string(), self.position, outcome, reason, detail)
     }
 
     fn report_findings(&self) -> Vec<Finding> {
@@ -451,14 +449,14 @@ impl ItemBuilder<'_> {
         Item {
             command: supports_reports.then_some(DocumentCommand::Report(command)),
             routine_texts: self.routine_texts.clone(),
-            ..self.declined(outcome, "NO_MOVE", "the report is a change of status, not a gate move")
+            ..self.declined(outcome, "NO_MOVE", detail!("document-status-change-only"))
         }
     }
 
     fn cancel(&self, bills: Vec<BillNo>) -> Item {
         let message = self.message;
-        match message.cancellation_refusal {
-            Some(reason) => self.declined(Refused, "WRONG_STAGE", reason),
+        match &message.cancellation_refusal {
+            Some(detail) => self.declined(Refused, "WRONG_STAGE", detail.clone()),
             None if message.port.supports_reports() && !bills.is_empty() => {
                 self.with_command(DocumentCommand::CancelBills {
                     equipment: self.equipment.clone(),
@@ -484,6 +482,23 @@ fn with_reference(mut manifest: Manifest, reference: &str) -> Manifest {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_typed_skip_reason_has_the_parsers_wording() {
+        let with_text = [
+            SkipReason::OtherPort,
+            SkipReason::NotAContainer,
+            SkipReason::Invalid,
+            SkipReason::Elsewhere,
+        ];
+        let with_text = with_text.map(|reason| reason("X".to_owned()));
+        for reason in with_text
+            .into_iter()
+            .chain([SkipReason::Restow, SkipReason::Shortlanded, SkipReason::Test])
+        {
+            assert_eq!(skip_detail(&reason).to_string(), reason.to_string());
+        }
+    }
 
     #[test]
     fn a_time_without_an_offset_is_in_the_ports_time_zone() {

@@ -2,6 +2,7 @@
 
 use portcullis_detectors::container_list::{self, Mapping};
 use portcullis_domain::command::Revision;
+use portcullis_domain::detail;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::ContainerOutcome::Refused;
 use portcullis_wire::InvalidField;
@@ -26,10 +27,7 @@ pub(super) fn read_container_list(submission: &Submission) -> Result<Document, I
         .map(|row| match row.container {
             Ok(container) => declaration_item(submission, container, row.line, &[], Revision::Replacement),
             Err(raw_number) => {
-                let detail = format!(
-                    "line {} has no container number such as MSKU1234565; correct or remove it",
-                    row.line
-                );
+                let detail = detail!("document-line-without-container", line = row.line);
                 Item::declined(raw_number, row.line, Refused, "INVALID_ARGUMENT", detail)
             }
         });

@@ -2,6 +2,7 @@
 
 use portcullis_detectors::declaration::{self, DeclarationError, DeclaredContainer};
 use portcullis_domain::command::{DocumentCommand, Revision};
+use portcullis_domain::detail::Detail;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::Timestamp;
@@ -10,7 +11,7 @@ use portcullis_domain::packed::PackedManifest;
 use portcullis_edifact::{Format, ScreeningText};
 use portcullis_proto::v1 as pb;
 use portcullis_wire::InvalidField;
-use portcullis_wire::document::{CONTAINERS_MAX, Submission, add_findings, mark_declined};
+use portcullis_wire::document::{CONTAINERS_MAX, Submission, add_findings, mark_declined_typed};
 
 /// Maximum number of file-level and message-level findings copied to each inspection. Findings about text that the
 /// parser did not read come first.
@@ -91,14 +92,14 @@ impl Item {
         position: u64,
         outcome: pb::ContainerOutcome,
         reason: &str,
-        detail: String,
+        detail: Detail,
     ) -> Self {
         let mut result = pb::ContainerResult {
             equipment_id: EquipmentId::new(&raw_number).map_or(raw_number, |id| id.to_string()),
             position: u32::try_from(position).unwrap_or(0),
             ..pb::ContainerResult::default()
         };
-        mark_declined(&mut result, outcome, reason, detail);
+        mark_declined_typed(&mut result, outcome, reason, detail);
         Self {
             result,
             command: None,

@@ -4,9 +4,11 @@
 //! document returns the first sender's results, a late gate-out matches a visit that ended at another terminal, and a
 //! replacement matches an earlier message's containers at any terminal.
 
+use portcullis_domain::detail;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::InspectionNo;
 use portcullis_proto::v1 as pb;
+use portcullis_wire::document::encode_document_refusal;
 use portcullis_wire::status;
 use tonic::Status;
 
@@ -67,11 +69,7 @@ fn redact_result(result: &mut pb::ContainerResult) {
         *applied = pb::Applied::default();
     }
     match &mut result.refusal {
-        Some(refusal) => {
-            "PERMISSION_DENIED".clone_into(&mut refusal.reason);
-            "the caller has no role for this container; ask customs".clone_into(&mut refusal.detail);
-            refusal.facts = None;
-        }
+        Some(refusal) => *refusal = encode_document_refusal("PERMISSION_DENIED", detail!("document-container-denied")),
         None => result.set_outcome(pb::ContainerOutcome::Unchanged),
     }
 }
@@ -105,10 +103,14 @@ mod tests {
     }
 
     #[test]
-    fn redacted_refusal_has_no_facts() {
+    fn redacted_refusal_loses_its_own_facts() {
         let mut result = pb::ContainerResult::default();
         result.refusal.get_or_insert_default().facts = Some(pb::Detail::default());
         redact_result(&mut result);
-        assert_eq!(result.refusal.unwrap().facts, None);
+        let facts = result.refusal.unwrap().facts.unwrap();
+        assert_eq!(
+            (facts.id.as_str(), facts.arguments.len()),
+            ("document-container-denied", 0)
+        );
     }
 }
