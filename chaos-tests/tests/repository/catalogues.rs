@@ -96,7 +96,11 @@ fn every_detail_has_a_sentence_and_supplies_its_arguments() {
         }
     }
     let used = BTreeSet::from_iter(calls.iter().map(|(id, _)| id));
-    let unused = english.keys().chain(legacy.keys()).filter(|id| !used.contains(id));
+    // Logs may contain a message that the code has stopped using.
+    let unused = english
+        .keys()
+        .filter(|id| !legacy.contains_key(*id))
+        .filter(|id| !used.contains(id));
     // Reports look up keywords at run time.
     let unused = unused.filter(|id| !id.starts_with("report-keyword-"));
     problems.extend(unused.map(|id| format!("{id} is never used")));

@@ -24,7 +24,8 @@ const SHORT_MAX: usize = u8::MAX as usize;
 /// Builds a [`Detail`] from a catalogue id and named arguments: `detail!("alarm-unknown", alarm = key, count)`.
 ///
 /// Arguments are borrowed. Integers, flags, details, [`Value`]s and options of these keep their type. Anything else is
-/// stored as its `Display` text, so pass only names, keywords and quoted input that way, never a phrase.
+/// stored as its `Display` text, so pass only names, keywords and quoted input that way, never a phrase. A float
+/// needs [`Value::fixed`].
 #[macro_export]
 macro_rules! detail {
     (@value $name:ident) => { $crate::detail!(@value $name $name) };

@@ -93,7 +93,7 @@ mod tests {
                 ", ",
                 [
                     detail!("score-term", factor = detail!("factor-mass"), weight_db = -5),
-                    detail!("score-term", factor, weight_db = Value::signed(4, 3)),
+                    detail!("score-term", factor, weight_db = Value::signed(4.0, 3)),
                 ],
             );
             for simulated in [None, Some(detail!("score-model-simulated"))] {

@@ -363,11 +363,12 @@ fn unannounced_visit_waits_up_to_a_week_for_documents(version: Version) {
     port.compare_golden(
         Version::V5,
         "scan-leader-commands.hex",
-        &Vec::from_iter(
-            (0..)
-                .zip(leader_commands)
-                .map(|(index, sent)| (format!("command-{index}"), sent.clone())),
-        ),
+        &Vec::from_iter((0..).zip(leader_commands).map(|(index, sent)| {
+            // As a node does before it proposes a command.
+            let mut sent = sent.clone();
+            sent.body.downgrade_to(version);
+            (format!("command-{index}"), sent)
+        })),
     );
     port.assert_consistent();
 }

@@ -155,7 +155,7 @@ fn detects_container_queued_without_selection(version: Version) {
     let mut log = standard_log(version);
     let entry = log.last_index_of("profiled");
     log.leaves.remove(entry + 1);
-    assert_fails(&log.period_pack().verify(), Some(entry + 1), "have to be selected");
+    assert_fails(&log.period_pack().verify(), Some(entry + 1), "must be selected");
     if let Event::Profiled { queued, .. } = &mut log.leaves[entry].event {
         *queued = true;
     }
@@ -249,11 +249,16 @@ fn detects_wrong_conclusion(version: Version) {
             verdict.tier = Tier::Release;
         }
     });
-    assert_caught(version, "concluded", ["named are [0]", "other evidence"], |leaf| {
-        if let Event::Concluded { evidence, .. } = &mut leaf.event {
-            evidence.pop();
-        }
-    });
+    assert_caught(
+        version,
+        "concluded",
+        ["the conclusion names [0]", "other evidence"],
+        |leaf| {
+            if let Event::Concluded { evidence, .. } = &mut leaf.event {
+                evidence.pop();
+            }
+        },
+    );
 }
 
 #[apply(from_v3!)]

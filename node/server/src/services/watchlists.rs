@@ -25,6 +25,8 @@ use crate::selector::{ListState, MatchedEntry};
 
 /// Maximum number of names and identifiers per check, and of hits returned for each.
 const MAX_CHECK_ITEMS: usize = 100;
+/// Further hits of one check have only their English reason, so that the response stays within a client's size limit.
+const HITS_WITH_FACTS_MAX: usize = 500;
 
 #[portcullis_macros::grpc_service]
 impl WatchlistService for GrpcServices {
@@ -176,7 +178,7 @@ async fn check_against_lists(
         let query = query.clone();
         Ok(pb::NameCheck { query, hits, omitted })
     };
-    let checks = block_in_place(|| {
+    let mut checks: Vec<pb::NameCheck> = block_in_place(|| {
         let names = request.names.iter().enumerate().map(|(position, name)| {
             check_one(format!("names[{position}]"), name, &|index, name, threshold| {
                 index.check_name(name, threshold)
@@ -189,6 +191,13 @@ async fn check_against_lists(
         });
         names.chain(identifiers).collect::<Result<_, Status>>()
     })?;
+    for hit in checks
+        .iter_mut()
+        .flat_map(|check| &mut check.hits)
+        .skip(HITS_WITH_FACTS_MAX)
+    {
+        hit.facts = None;
+    }
     Ok(pb::CheckNameResponse {
         checks,
         lists,

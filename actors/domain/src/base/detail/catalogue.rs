@@ -104,3 +104,19 @@ impl Catalogue {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::base::id::Digest;
+
+    #[test]
+    fn the_legacy_wording_is_frozen() {
+        let text = String::from_iter(LEGACY.0.iter().flat_map(|(id, pattern)| [*id, "\n", *pattern, "\n"]));
+        assert_eq!(
+            Digest::of(text.as_bytes()).to_string(),
+            "e38ddc09d6bff45389ff8ec4d55d7d28f2b3a3c3dd2fa4d8bfcb0c78f40c60d7",
+            "old logs depend on texts/legacy; reword texts/en instead"
+        );
+    }
+}

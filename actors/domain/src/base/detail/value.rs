@@ -53,14 +53,14 @@ impl Value {
         Number::new(&text).map_or(Self::Text(text), Self::Number)
     }
 
-    /// Creates a number that is rounded to `places` decimal places.
-    pub fn fixed(value: impl Into<f64>, places: usize) -> Self {
-        Self::number(format_smolstr!("{:.places$}", value.into()))
+    /// Creates a number from a float, rounded to `places` decimal places.
+    pub fn fixed(value: impl Display, places: usize) -> Self {
+        Self::number(format_smolstr!("{value:.places$}"))
     }
 
     /// Like [`Self::fixed`], but a positive number has a plus sign.
-    pub fn signed(value: impl Into<f64>, places: usize) -> Self {
-        Self::number(format_smolstr!("{:+.places$}", value.into()))
+    pub fn signed(value: impl Display, places: usize) -> Self {
+        Self::number(format_smolstr!("{value:+.places$}"))
     }
 
     /// Creates a list.
@@ -151,7 +151,7 @@ macro_rules! to_value {
 }
 
 to_value! {
-    u8, u16, u32, u64, u128, usize, i16, i32, i64, i128, f32, f64 => |number| Value::number(number);
+    u8, u16, u32, u64, u128, usize, i16, i32, i64, i128 => |number| Value::number(number);
     str, String, Text => |text| Value::Text(Text::new(text));
     bool => |flag| Value::Flag(*flag);
     Detail => |detail| Value::Detail(detail.clone());

@@ -374,7 +374,11 @@ impl ScenarioRunner {
             case.evidence.len(),
             if case.pass_complete { ", pass complete" } else { "" }
         )];
-        lines.extend(case.findings.iter().map(|finding| format!("finding {finding}")));
+        lines.extend(
+            case.findings
+                .iter()
+                .map(|finding| format!("finding {}", downgraded(finding))),
+        );
         lines.extend(case.adjudications.iter().map(|decision| {
             format!(
                 "adjudicated {} by {}: {:?}",
