@@ -30,7 +30,7 @@ pub(super) fn parse_duration(
             detail!(
                 "n42-duration-nonstandard",
                 text = escaped(&written),
-                duration_s = parsed.us as f64 / 1e6
+                duration_s = detail::Value::number(parsed.us as f64 / 1e6)
             )
         });
     }

@@ -1,7 +1,7 @@
 //! Validates an NQR echo train, converts it to picovolts and trims the coil's ringing.
 
 use portcullis_domain::detail;
-use portcullis_domain::detail::Detail;
+use portcullis_domain::detail::{Detail, Value};
 use portcullis_domain::reading::{Iq, NQR_SAMPLES_MAX, NqrWaveform};
 
 use super::complex::Complex;
@@ -63,8 +63,8 @@ impl EchoTrain {
         if relative_quality > 1.25 {
             let reason = detail!(
                 "nqr-quality-factor-implausible",
-                loaded = loaded_quality,
-                empty = empty_quality
+                loaded = Value::number(loaded_quality),
+                empty = Value::number(empty_quality)
             );
             return Err(("quality_factor", reason));
         }
@@ -89,7 +89,12 @@ impl EchoTrain {
         let end_s = start_s + (length - 1) as f64 / rate_hz;
         let middle_s = spacing_s / 2.0;
         if start_s >= middle_s || end_s <= middle_s || end_s > spacing_s {
-            let reason = detail!("nqr-windows-miss-echoes", start_s, end_s, spacing_s);
+            let reason = detail!(
+                "nqr-windows-miss-echoes",
+                start_s = Value::number(start_s),
+                end_s = Value::number(end_s),
+                spacing_s = Value::number(spacing_s)
+            );
             return Err(("window_start_us", reason));
         }
         let to_picovolts = |samples: &[Iq]| -> Vec<Complex> {

@@ -97,7 +97,10 @@ impl<'a> ScaledSpectrum<'a> {
         };
         let mobility = f64::from(calibrant.reduced_mobility) / 1e4;
         if !MOBILITIES.contains(&mobility) {
-            let reason = detail!("trace-calibrant-mobility-implausible", mobility_cm2_per_v_s = mobility);
+            let reason = detail!(
+                "trace-calibrant-mobility-implausible",
+                mobility_cm2_per_v_s = Value::number(mobility)
+            );
             return Err(SpectrumError::Calibrant(reason));
         }
         let mut scaled = Self {

@@ -1,7 +1,7 @@
 //! Builds the report sections for the nine points of Annex IV of the EU AI Act.
 
 use portcullis_domain::detail;
-use portcullis_domain::detail::Detail;
+use portcullis_domain::detail::{Detail, Value};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::policy::Policy;
 
@@ -247,7 +247,7 @@ fn risk_section(history: &History, ledger: &Ledger) -> Section {
         (requirements.shadow_ms > 0).then(|| {
             detail!(
                 "report-required-shadow-hours",
-                hours = requirements.shadow_ms as f64 / HOUR_MS as f64
+                hours = Value::number(requirements.shadow_ms as f64 / HOUR_MS as f64)
             )
         }),
         (requirements.shadow_containers > 0).then(|| {

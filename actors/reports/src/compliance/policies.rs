@@ -1,7 +1,7 @@
 //! Builds one compliance report section per policy and per model.
 
 use portcullis_domain::detail;
-use portcullis_domain::detail::Detail;
+use portcullis_domain::detail::{Detail, Value};
 use portcullis_domain::id::Digest;
 use portcullis_domain::policy::Policy;
 
@@ -31,8 +31,8 @@ fn policy_section(record: &PolicyRecord, history: &History) -> Section {
         detail!(
             "report-family-thresholds",
             family = keyword(entry.family),
-            review,
-            examination = exam
+            review = Value::number(review),
+            examination = Value::number(exam)
         )
     });
     let inputs = policy.coefficients.iter().filter(|entry| entry.permille != 0);
@@ -40,7 +40,7 @@ fn policy_section(record: &PolicyRecord, history: &History) -> Section {
         detail!(
             "report-input-weight",
             input = entry.modality,
-            weight = f64::from(entry.permille) / 1000.0
+            weight = Value::number(f64::from(entry.permille) / 1000.0)
         )
     });
     let algorithms = policy.sensor_kinds.iter().filter_map(|kind| {

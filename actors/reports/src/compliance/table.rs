@@ -24,7 +24,7 @@ pub(super) fn number(value: impl ToValue) -> Detail {
 }
 
 pub(super) fn percent(ppm: u32) -> Detail {
-    detail!("report-percent", percent = f64::from(ppm) / 10_000.0)
+    detail!("report-percent", percent = Value::number(f64::from(ppm) / 10_000.0))
 }
 
 pub(super) fn lane_mode(observe_only: bool) -> Detail {

@@ -124,8 +124,8 @@ pub(super) fn resources(forecasts: &[ShiftForecast], workload: &Workload, settin
     };
     let mut notes = vec![detail!(
         "report-officer-time-note",
-        review_minutes = settings.review_minutes,
-        examination_minutes = settings.examination_minutes
+        review_minutes = Value::number(settings.review_minutes),
+        examination_minutes = Value::number(settings.examination_minutes)
     )];
     if workload.untimed_passes > 0 {
         notes.push(detail!("report-untimed-passes-note"));

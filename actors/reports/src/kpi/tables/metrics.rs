@@ -310,13 +310,13 @@ pub(super) fn costs(tallies: &[Tally], rates: Option<&CostRates>) -> Section {
     let sensors = rates
         .sensor_hours
         .iter()
-        .map(|(sensor, rate)| detail!("report-sensor-surcharge", rate, sensor));
+        .map(|(sensor, rate)| detail!("report-sensor-surcharge", rate = Value::number(rate), sensor));
     add_cost_row(
         "lanes",
         detail!("report-lanes"),
         detail!(
             "report-lane-cost-definition",
-            rate = rates.lane_hour,
+            rate = Value::number(rates.lane_hour),
             surcharges = Value::list("", sensors)
         ),
         CostRates::lane_cost,
@@ -324,13 +324,13 @@ pub(super) fn costs(tallies: &[Tally], rates: Option<&CostRates>) -> Section {
     add_cost_row(
         "scans",
         detail!("report-scans"),
-        detail!("report-scan-cost-definition", rate = rates.scan),
+        detail!("report-scan-cost-definition", rate = Value::number(rates.scan)),
         CostRates::scan_cost,
     );
     add_cost_row(
         "rulings",
         detail!("report-decisions"),
-        detail!("report-decision-cost-definition", rate = rates.ruling),
+        detail!("report-decision-cost-definition", rate = Value::number(rates.ruling)),
         CostRates::ruling_cost,
     );
     add_cost_row(
@@ -338,8 +338,8 @@ pub(super) fn costs(tallies: &[Tally], rates: Option<&CostRates>) -> Section {
         detail!("report-examinations"),
         detail!(
             "report-examination-cost-definition",
-            rate = rates.examination,
-            hourly_rate = rates.examination_hour
+            rate = Value::number(rates.examination),
+            hourly_rate = Value::number(rates.examination_hour)
         ),
         CostRates::examination_cost,
     );
