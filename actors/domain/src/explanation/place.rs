@@ -186,10 +186,10 @@ mod tests {
         for origin in [detail!("image-origin-roof"), detail!("image-origin-left-wall")] {
             let region = detail!(
                 "image-region",
-                width_m = 0.54,
-                height_m = 0.26,
-                from_front_m = 1.92,
-                offset_m = 2.18,
+                width_m = Value::fixed(0.54, 2),
+                height_m = Value::fixed(0.26, 2),
+                from_front_m = Value::fixed(1.92, 2),
+                offset_m = Value::fixed(2.18, 2),
                 origin,
                 left_px = 120,
                 top_px = 40,
