@@ -52,8 +52,8 @@ pub use freight::{document, equipment, exchange, manifest, manifest::packed, rou
 pub use log::{command, event, outcome, rebuilding};
 pub use operations::{calls, health_alarms, overdue, replica_placement};
 pub use screening::{
-    air, approval, casework, drift, examination, fusion, gate, image_review, inspection, instruction, policy, privacy,
-    radiation_alarm, report, rescan, retention, rollout, ruling, scans, schedule, search, selection, sharing,
+    air, approval, casework, checks, drift, examination, fusion, gate, image_review, inspection, instruction, policy,
+    privacy, radiation_alarm, report, rescan, retention, rollout, ruling, scans, schedule, search, selection, sharing,
     targeting, visit,
 };
 pub use sensing::{barrier, evidence, gas, lane, model, reading, scan};

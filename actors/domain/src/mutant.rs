@@ -108,6 +108,13 @@ mutants! {
     PersonalDataOnOneNode "personal-data-on-one-node" "P21" "Personal data is acknowledged without being sent to other nodes.";
     PersonalDataNotCounted "personal-data-not-counted" "P21" "A node reports that it lacks no personal records.";
     PersonalDataNotFetched "personal-data-not-fetched" "P21" "A node does not store the personal records that it has fetched.";
+    CheckPassesByDefault "check-passes-by-default" "P26" "A check without usable evidence counts as passed.";
+    IntervalIsInstant "interval-is-instant" "P26" "A time that is only known as an interval counts as an instant.";
+    AlarmStopsNearestOnly "alarm-stops-nearest-only" "P26" "An alarm without a number stops only the trucks within its window.";
+    OneOfficerWaivesCheck "one-officer-waives-check" "P26" "One officer can waive a required check that was not made.";
+    NumbersFormVehicles "numbers-form-vehicles" "P26" "Two numbers for one truck count as two trucks.";
+    DeviceFaultIgnored "device-fault-ignored" "P26" "The record of a faulty device counts as usable evidence.";
+    TrialLaneSatisfies "trial-lane-satisfies" "P26" "A pass on a trial lane satisfies a selection.";
 }
 
 static ACTIVE_MUTANT: AtomicUsize = AtomicUsize::new(usize::MAX);

@@ -52,6 +52,7 @@ async fn receive_record(cluster: &TestCluster) -> InspectionNo {
             id: SCANNER.parse().unwrap(),
             signed: false,
         },
+        clues: Default::default(),
         limited_to: None,
         captured_at: cluster.ledger().now(),
         named: equipment.clone(),

@@ -63,6 +63,7 @@ finding_codes! {
     28 ValueSpelling "VALUE_SPELLING" "A value has a non-standard format and was read as intended.",
     29 ElementUnused "ELEMENT_UNUSED" "An element that carries goods, mass, time or calibration was not used.",
     30 TextUnread "TEXT_UNREAD" "Text that may name a party or goods was not read, and so not screened.",
+    31 CheckValueUnreadable "CHECK_VALUE_UNREADABLE" "A declared value that a check compares with could not be read.",
     // About declarations.
     40 CountDiffers "COUNT_DIFFERS" "A stated count does not match the actual count.",
     41 MassMissing "MASS_MISSING" "A goods item states no mass.",
@@ -108,6 +109,8 @@ finding_codes! {
     85 GammaUnexplained "GAMMA_UNEXPLAINED" "A gamma alarm is not explained by a harmless nuclide or by the declared goods.",
     86 GainCorrected "GAIN_CORRECTED" "The gain of a detector differs from its stated calibration, and was corrected.",
     87 DetectorAssumed "DETECTOR_ASSUMED" "The detector type is not declared, and was inferred from the data.",
+    88 PortalAlarm "PORTAL_ALARM" "The radiation portal raised its own alarm, for neutrons or without naming the radiation.",
+    89 PortalGammaAlarm "PORTAL_GAMMA_ALARM" "The radiation portal raised its own alarm, for gamma rays only.",
     // About weights and recognition.
     90 MassOverDeclared "MASS_OVER_DECLARED" "The measured mass is well above the declared mass.",
     91 MassUnderDeclared "MASS_UNDER_DECLARED" "The measured mass is well below the declared mass.",
@@ -132,6 +135,7 @@ finding_codes! {
     122 DeviceLost "DEVICE_LOST" "A lane device was unavailable for this pass.",
     123 ClockOff "CLOCK_OFF" "The capture time does not match the port's clock.",
     124 ReadingStray "READING_STRAY" "A duplicate reading, or one for another container or pass, was ignored.",
+    125 DeviceFault "DEVICE_FAULT" "The device was not working properly, so its record cannot clear a container.",
     // About the inspection itself.
     140 EvidenceAfterConclusion "EVIDENCE_AFTER_CONCLUSION" "Evidence arrived after the conclusion.",
     141 PassesExhausted "PASSES_EXHAUSTED" "Too many passes were aborted.",
@@ -142,6 +146,9 @@ finding_codes! {
     146 DepartureUnreported "DEPARTURE_UNREPORTED" "The container arrived again, and the end of its earlier visit was never reported.",
     147 Unannounced "UNANNOUNCED" "A scanner saw the container, and no document has named it.",
     148 ScanUnreadable "SCAN_UNREADABLE" "A scanner's record, or one of its files, is missing or cannot be read.",
+    149 NumberConflict "NUMBER_CONFLICT" "The lane's devices read different valid container numbers on one vehicle.",
+    150 AnalystSuspicion "ANALYST_SUSPICION" "An analyst found an image suspicious that may show this container.",
+    151 JoinUncertain "JOIN_UNCERTAIN" "The weighing may belong to another truck, but it fits none of them.",
     155 RecordDamaged "RECORD_DAMAGED" "A scanner's record could be read only in part, so it may have lost an alarm.",
     156 NumberMentioned "NUMBER_MENTIONED" "The text or path of a record mentions this container number.",
     157 ScanUnassigned "SCAN_UNASSIGNED" "A suspicious or damaged scan without a valid number may be of this container.",
@@ -255,6 +262,8 @@ impl FindingCode {
             Self::DocumentRefused | Self::SameLoad => Version::V5,
             Self::TraceUncalibrated | Self::CarbonDioxideHigh => Version::V5,
             Self::AlarmNearby => Version::V6,
+            Self::PortalAlarm | Self::PortalGammaAlarm | Self::DeviceFault | Self::CheckValueUnreadable => Version::V7,
+            Self::NumberConflict | Self::AnalystSuspicion | Self::JoinUncertain => Version::V7,
             _ => Version::V1,
         }
     }
@@ -294,8 +303,19 @@ impl FindingCode {
             Self::RowsDead => Self::ColumnsMissing,
             Self::TraceUncalibrated => Self::ElementMissing,
             Self::CarbonDioxideHigh => Self::SubstanceFound,
+            Self::PortalAlarm | Self::PortalGammaAlarm => Self::RecognitionAlarm,
+            Self::DeviceFault => Self::RecognitionIncomplete,
+            Self::CheckValueUnreadable => Self::ValueUnreadable,
             other => other,
         }
+    }
+
+    /// Returns whether the code reports an alarm that a scanner or portal raised by itself.
+    pub fn is_vendor_alarm(self) -> bool {
+        matches!(
+            self,
+            Self::RecognitionAlarm | Self::PortalAlarm | Self::PortalGammaAlarm
+        )
     }
 
     /// Returns whether the code concerns the container, its goods or its truck, as opposed to data, devices or
@@ -329,6 +349,10 @@ impl FindingCode {
                 | Self::ImageWeighed
                 | Self::RecognitionAlarm
                 | Self::AlarmNearby
+                | Self::PortalAlarm
+                | Self::PortalGammaAlarm
+                | Self::NumberConflict
+                | Self::AnalystSuspicion
                 | Self::ScanUnassigned
                 | Self::ImageCopied
                 | Self::SharedImage

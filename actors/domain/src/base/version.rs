@@ -141,6 +141,12 @@ rules! {
     V6 BarriersFollowClearance "A lane's barrier gets a new order when the clearance of its last container changes.",
     V7 DetailsAreTyped "Findings, alarms and refusals are stored as a message id with typed arguments, and rules read only those.",
     V7 ScanIdsAreKeyed "Scan ids and revisions are keyed hashes, so they cannot confirm a guess at erased data.",
+    V7 ReleasesListChecks "A required check that was not made needs another scan, or a waiver by two officers.",
+    V7 PassesFollowVehicles "Records form a vehicle before they name containers, and a suspicion counts for every container that it may concern.",
+    V7 DevicesProveHealth "Records are intervals and carry their device's faults, and a portal's own alarm is a radiation alarm.",
+    V7 TransportsAgree "Live passes and reassignments get the same safeguards as files.",
+    V7 TrialLanesSatisfyNothing "Beside an enforcing lane, an observe-only lane is never advised, and binds only through radiation or a person's verdict.",
+    V7 DoubtsSuspendReleases "A report or scan that casts doubt on a release suspends it, also if it was refused or belongs to the previous visit.",
 }
 
 impl Version {

@@ -264,6 +264,7 @@ impl Ledger {
             id,
             revision: id,
             origin: Origin::Lane(lane),
+            clues: Default::default(),
             limited_to: self.lane(lane).map(|lane| lane.spec.terminal.clone()),
             captured_at: evidence.iter().map(|item| item.captured_at).max().unwrap_or(self.now),
             named: equipment.clone(),

@@ -5,6 +5,7 @@ pub mod air;
 pub mod approval;
 pub mod casework;
 pub(crate) mod chart_key;
+pub mod checks;
 pub(crate) mod comparison;
 pub mod drift;
 pub mod examination;

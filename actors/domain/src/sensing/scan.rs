@@ -2,9 +2,10 @@
 
 mod legacy;
 
-use crate::base::codec::canonical;
+use crate::base::codec::{Canonical, CodecError, Reader, canonical, put_tagged, take_tagged};
 use crate::base::finding::{Finding, FindingCode};
 use crate::base::id::{DeviceId, Digest, LaneId, TerminalId, Timestamp};
+use crate::base::version::Version;
 use crate::freight::equipment::EquipmentId;
 use crate::sensing::evidence::{Evidence, Modality};
 
@@ -251,6 +252,27 @@ impl Fingerprint {
     }
 }
 
+/// The interval around a record's capture time in which its vehicle was at the device: the duration of a portal pass,
+/// or the minute of a time without seconds. Each side is at most [`PassTiming::MAX_MS`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct TimeSpan {
+    /// Milliseconds before the capture time.
+    pub before_ms: u32,
+    /// Milliseconds after the capture time.
+    pub after_ms: u32,
+}
+canonical!(struct TimeSpan { before_ms, after_ms });
+
+/// What a record tells about its vehicle besides the container numbers. Empty before cluster version 7.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct VehicleClues {
+    /// When the vehicle was at the device.
+    pub span: TimeSpan,
+    /// The weighed mass of its containers and their goods, without tractor and chassis.
+    pub payload_kg: Option<u32>,
+}
+canonical!(struct VehicleClues { span, payload_kg });
+
 /// A scan record for one of the containers that it covers.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Scan {
@@ -258,6 +280,8 @@ pub struct Scan {
     pub id: Digest,
     /// Changes when the scanner rewrites the record.
     pub revision: Digest,
+    /// Helps to match the record to a vehicle.
+    pub clues: VehicleClues,
     /// The scanner or lane that made the scan.
     pub origin: Origin,
     /// The terminal to which the sender is restricted; `None` for the whole port. From cluster version 6, a lane that
@@ -285,11 +309,48 @@ pub struct Scan {
     pub findings: Vec<Finding>,
 }
 
-// A later field goes between `revision` and `origin`, through `put_tagged` with a tag from 0x80.
-canonical!(struct Scan {
-    id, revision, origin, limited_to, captured_at, named, position, containers, setup, fingerprint, files, record, names,
-    findings
-});
+/// Later fields go between `revision` and `origin`, with tags from 0x80.
+const CLUES_TAG: u8 = 0x80;
+
+impl Canonical for Scan {
+    fn put(&self, out: &mut Vec<u8>) {
+        self.id.put(out);
+        self.revision.put(out);
+        put_tagged(CLUES_TAG, &self.clues, out);
+        self.origin.put(out);
+        self.limited_to.put(out);
+        self.captured_at.put(out);
+        self.named.put(out);
+        self.position.put(out);
+        self.containers.put(out);
+        self.setup.put(out);
+        self.fingerprint.put(out);
+        self.files.put(out);
+        self.record.put(out);
+        self.names.put(out);
+        self.findings.put(out);
+    }
+
+    fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
+        Ok(Self {
+            id: Canonical::take(from)?,
+            revision: Canonical::take(from)?,
+            clues: take_tagged(CLUES_TAG, "vehicle clues", from)?,
+            origin: Canonical::take(from)?,
+            limited_to: Canonical::take(from)?,
+            captured_at: Canonical::take(from)?,
+            named: Canonical::take(from)?,
+            position: Canonical::take(from)?,
+            containers: Canonical::take(from)?,
+            setup: Canonical::take(from)?,
+            fingerprint: Canonical::take(from)?,
+            files: Canonical::take(from)?,
+            record: Canonical::take(from)?,
+            names: Canonical::take(from)?,
+            findings: Canonical::take(from)?,
+        })
+    }
+}
 
 impl Scan {
     /// Returns the digests of the files stored as raw readings.
@@ -313,6 +374,11 @@ impl Scan {
             || self.is_damaged()
             || self.uploader().is_some()
             || self.has_finding(FindingCode::NumberMentioned)
+    }
+
+    /// Returns whether binaries older than 0.7.0 would fail to decode this scan.
+    pub(crate) fn needs_version_7(&self) -> bool {
+        self.clues != VehicleClues::default() || self.findings.iter().any(|item| item.code.min_version() == Version::V7)
     }
 
     /// Returns the files with their raw-reading digests zeroed, because each visit's copy has a different digest.

@@ -88,6 +88,7 @@ fn scan_record(port: &Port, seed: u8, container: &str) -> Scan {
             id: "north-1".parse().unwrap(),
             signed: true,
         },
+        clues: Default::default(),
         limited_to: None,
         captured_at: port.ledger.now(),
         // The container number as the scanner read it.

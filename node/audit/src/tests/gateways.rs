@@ -72,6 +72,7 @@ fn log_with_salted_record(key_seed: u8, salts: ScanSalts, change: fn(&mut Scan))
             id: submission.scanner,
             signed: true,
         },
+        clues: Default::default(),
         limited_to: None,
         captured_at: driver.now,
         named: SUSPECT.parse().unwrap(),

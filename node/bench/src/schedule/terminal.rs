@@ -159,6 +159,7 @@ impl Terminal {
                     id: scanner_id(LANES[lane], sensor),
                     signed: true,
                 },
+                clues: Default::default(),
                 limited_to: None,
                 captured_at,
                 // The container number as the scanner read it.

@@ -24,6 +24,7 @@ pub(crate) fn scan_events() -> Vec<Event> {
             id: id.clone(),
             signed: true,
         },
+        clues: Default::default(),
         limited_to: None,
         captured_at: Timestamp(900),
         // The container number as the scanner read it.

@@ -13,14 +13,17 @@ const SEPARATOR_MAX_BYTES: usize = 16;
 
 /// Loads the catalogue in a directory of `texts/`.
 macro_rules! embedded {
-    ($directory:literal) => { embedded!($directory: "control", "detectors", "documents", "matches", "node", "visits") };
+
     ($directory:literal: $($file:literal),*) => {
         LazyLock::new(|| Catalogue::new(&[$(include_str!(concat!("../../../texts/", $directory, "/", $file, ".ftl"))),*]))
     };
 }
 
-static ENGLISH: LazyLock<Catalogue> = embedded!("en");
-pub(super) static LEGACY: LazyLock<Catalogue> = embedded!("legacy");
+static ENGLISH: LazyLock<Catalogue> = embedded!("en":
+    "checks", "control", "detectors", "devices", "documents", "matches", "node", "passes", "releases", "vehicles", "visits"
+);
+pub(super) static LEGACY: LazyLock<Catalogue> =
+    embedded!("legacy": "control", "detectors", "documents", "matches", "node", "visits");
 
 /// The sentence patterns of one language, by message id.
 #[derive(Debug, Clone)]

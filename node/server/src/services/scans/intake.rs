@@ -259,6 +259,7 @@ impl Scans {
                 id: submission.scanner.clone(),
                 signed,
             },
+            clues: Default::default(),
             limited_to: None,
             captured_at: to_port_time(self.core.port_time.rate, submission.captured_at_ms),
             named: placeholder_number(id, 0),

@@ -173,6 +173,7 @@ mod tests {
                 signed: true,
                 lane: LaneId(3),
             },
+            clues: Default::default(),
             limited_to: None,
             captured_at: Timestamp(u64::MAX / 2),
             named: CONTAINER.parse().unwrap(),
