@@ -57,7 +57,7 @@ impl Trajectory {
     /// the least important findings are evicted, newest first. For example, an alarm evicts data quality notes. The new
     /// finding is dropped if there is nothing less important to evict.
     pub fn add_finding(&mut self, sample: SampleNo, finding: Finding) {
-        self.is_unusable |= finding.marks_defective_image();
+        self.is_unusable |= finding.marks_defective_image() || finding.code == FindingCode::DeviceFault;
         let is_duplicate =
             |existing: &SampleFinding| existing.finding.code == finding.code && existing.finding.field == finding.field;
         if self.findings.iter().any(is_duplicate) {
@@ -137,7 +137,7 @@ fn encoded_len(finding: &Finding) -> usize {
 fn importance(finding: &Finding) -> u8 {
     use FindingCode as F;
     match finding.code {
-        F::GammaUnexplained | F::NeutronAlarm | F::LoadInEmpty | F::ReadingRefused => 2,
+        F::GammaUnexplained | F::NeutronAlarm | F::LoadInEmpty | F::ReadingRefused | F::DeviceFault => 2,
         code => u8::from(code.is_about_the_container()),
     }
 }

@@ -6,6 +6,7 @@
 //! - [`record`] parses a device's XML, JSON or CSV records using a mapping, and a radiation portal's daily log.
 //! - [`scan_file`] and [`recording`] decode images and N42 files into device readings.
 //! - [`originals`] turns the files of one record into evidence for each of its containers.
+//! - [`health`] checks that a record's device was working.
 //! - [`projection`] inserts synthetic threats into real scans, and [`practice`] builds exercises from them.
 
 mod compat;
@@ -14,6 +15,7 @@ mod evidence;
 mod fingerprint;
 #[cfg(test)]
 mod golden_tests;
+pub mod health;
 pub mod noise;
 pub mod originals;
 pub mod practice;

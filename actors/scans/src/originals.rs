@@ -4,7 +4,6 @@ mod budget;
 mod recipe;
 mod views;
 
-use portcullis_detectors::n42::SampleClass;
 use portcullis_detectors::radiography::SizeType;
 use portcullis_detectors::{DeclaredContainer, Trajectory, n42};
 use portcullis_domain::detail;
@@ -81,15 +80,15 @@ pub fn shrink_image(file: &[u8], bytes_max: usize) -> Option<(&'static str, Vec<
     crate::scan_file::shrink(file, bytes_max)
 }
 
+/// Returns the findings about an image file, such as coloured marks, that the result of [`shrink_image`] no longer shows.
+pub fn findings_lost_by_shrinking(file: &[u8], shrunk: &[u8]) -> Vec<Finding> {
+    crate::scan_file::lost_findings(file, shrunk)
+}
+
 /// Returns the start of the pass in a portal's N42 file, in milliseconds since 1970. Returns `None` if the file has no
 /// start time with a time zone.
 pub fn portal_start_ms(bytes: &[u8]) -> Option<u64> {
-    let samples = n42::read(bytes).ok()?.samples.into_iter();
-    let pass_samples =
-        samples.filter(|sample| matches!(sample.class, SampleClass::Foreground | SampleClass::Unspecified));
-    pass_samples
-        .filter_map(|sample| u64::try_from(sample.start_ms?).ok())
-        .min()
+    crate::health::PassTime::read(bytes)?.start_ms
 }
 
 impl Originals {
@@ -179,7 +178,7 @@ impl Originals {
     }
 
     fn decode_image(&self, position: usize, bytes: &[u8]) -> Result<Image, String> {
-        let (scan, low) =
+        let (mut scan, low) =
             read_energies(bytes, self.setup.low_endpoint_kev, Scan::salvage).map_err(|error| error.to_string())?;
         let outlines = OutlineCache::default();
         let describe_error = |error: ScanError| {
@@ -190,6 +189,7 @@ impl Originals {
         let pitch = scan
             .usable_pitch(&self.geometry(""), &outlines)
             .map_err(describe_error)?;
+        scan.require_floor(bytes, &outlines);
         Ok(Image {
             files: vec![position],
             low_energy_defect: low.as_ref().and_then(|low| low.defect.clone()),

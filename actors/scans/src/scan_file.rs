@@ -5,6 +5,7 @@
 //! container's outline and its nominal size.
 
 mod decode;
+mod floor;
 mod gaps;
 mod jpeg;
 mod margins;
@@ -31,7 +32,7 @@ pub(crate) use self::outlines::OutlineCache;
 use self::overlays::Edge;
 pub(crate) use self::pages::split_two_pages;
 pub(crate) use self::quality::Defect;
-pub(crate) use self::shrink::shrink;
+pub(crate) use self::shrink::{lost_findings, shrink};
 
 /// The limit on both the decompressed file size and the pixel buffer, in bytes.
 pub const BYTES_MAX: u64 = 256 << 20;

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use ed25519_dalek::{Signature, VerifyingKey};
 use portcullis_domain::codec::from_bytes;
 use portcullis_domain::event::{Event, Leaf};
-use portcullis_domain::finding::FindingCode;
+use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::{DeviceId, Digest, Timestamp};
 use portcullis_domain::reading::{ReadingContent, SignedReading};
 use portcullis_domain::scan::{Scan, placeholder_number};
@@ -143,11 +143,22 @@ fn matches_signed_fields(scan: &Scan, signed: &SignedFields) -> bool {
         .files
         .iter()
         .map(|file| (file.kind, file.size, file.stored.is_some()));
+    // A portal's alarm is logged with a more specific code than its gateway signs.
+    let is_logged = |alarm: &Finding| {
+        scan.findings.iter().any(|logged| {
+            logged.code.is_vendor_alarm()
+                && *logged
+                    == Finding {
+                        code: logged.code,
+                        ..alarm.clone()
+                    }
+        })
+    };
     let logged_container = &scan.named;
     // A joined scan had no container number. It was matched to a container by time and order on its lane.
     (scan.id, scan.revision) == (signed.id, signed.revision)
         && (logged_container == container || scan.is_joined())
-        && alarms.all(|alarm| scan.findings.contains(alarm))
+        && alarms.all(is_logged)
         && files.eq(signed
             .files
             .iter()

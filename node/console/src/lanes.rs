@@ -224,6 +224,7 @@ fn scanner_fault(scanner: &pb::LaneScanner) -> Option<String> {
         pb::ScannerState::GatewaySilent => Some(say!("scanner-gateway-silent", scanner = name)),
         pb::ScannerState::FolderUnreadable => Some(say!("scanner-folder-unreadable", scanner = name)),
         pb::ScannerState::Quiet => Some(say!("scanner-quiet", scanner = name)),
+        pb::ScannerState::Faulty => Some(say!("scanner-faulty", scanner = name)),
     }
 }
 

@@ -1,5 +1,7 @@
 //! Conversions for installed scanners and their scans.
 
+mod intake;
+mod observations;
 mod salts;
 mod signed;
 mod submission;
@@ -14,6 +16,7 @@ use portcullis_domain::scan::{FileKind, ImageSetup, Order, PassTiming, Scan, Sca
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::scan_file::Kind;
 
+pub use self::observations::Observations;
 pub use self::salts::ScanSalts;
 pub use self::signed::{SignedFields, SignedRecord};
 pub use self::submission::{
@@ -139,13 +142,21 @@ pub fn encode_scanner_state(state: ScannerState) -> pb::ScannerState {
     }
 }
 
+/// Encodes a scanner's state as of `now`, including any fault in its latest record.
+pub fn encode_scanner_health(ledger: &Ledger, scanner: &Scanner, now: Timestamp) -> pb::ScannerState {
+    match ledger.scanner_state(scanner, now) {
+        ScannerState::Ok if scanner.fault().is_some() => pb::ScannerState::Faulty,
+        state => encode_scanner_state(state),
+    }
+}
+
 /// Encodes the status of a lane's installed scanners as of `now`.
 pub fn encode_lane_scanners(ledger: &Ledger, lane: LaneId, now: Timestamp) -> Vec<pb::LaneScanner> {
     let is_drifting = |device| ledger.drift_charts().active_alarm(&ChartKey::Device(device)).is_some();
     let encode = |scanner: &Scanner| pb::LaneScanner {
         name: scanner.spec.id.to_string(),
         sensors: encode_sensors(&scanner.sensors()),
-        state: encode_scanner_state(ledger.scanner_state(scanner, now)).into(),
+        state: encode_scanner_health(ledger, scanner, now).into(),
         drifting: scanner.devices().into_iter().any(is_drifting),
     };
     ledger.scanners_of(lane).map(encode).collect()

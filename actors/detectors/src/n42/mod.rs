@@ -20,6 +20,7 @@ mod packed;
 mod passes;
 mod samples;
 mod schema;
+mod status;
 mod values;
 mod windows;
 
@@ -35,6 +36,7 @@ use crate::xml::{Element, Limits, Source, XmlError, XmlLocation};
 use notes::{FindingCollector, escaped};
 pub use packed::{PackedCounts, PackedSpectrum};
 use samples::SampleCollector;
+pub use status::InstrumentStatus;
 
 /// Maximum channels per spectrum. Germanium portals have 16,384.
 pub const CHANNELS_MAX: usize = 65_536;
@@ -73,6 +75,8 @@ pub struct RadiationRecord {
     pub document_id: Option<String>,
     /// The instrument that took the measurements.
     pub instrument: Instrument,
+    /// The instrument's own alarms and faults.
+    pub status: InstrumentStatus,
     /// Every detector that is declared or has sent data, in order of first mention.
     pub detectors: Vec<DetectorInfo>,
     /// The samples, in document order.
@@ -317,6 +321,7 @@ fn read_record(bytes: &[u8], retention: SpectrumRetention) -> Result<RadiationRe
     Ok(RadiationRecord {
         form: edition,
         document_id,
+        status: InstrumentStatus::read(std::iter::once(&document.root).chain(extra_roots)),
         instrument,
         detectors,
         samples,

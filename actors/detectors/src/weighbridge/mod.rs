@@ -42,6 +42,8 @@ pub const VERSION: &str = "weighbridge-gaussian/3";
 
 /// Maximum plausible gross mass of a truck on a port lane.
 pub const GROSS_MAX_KG: i64 = 80_000;
+/// The mass of tractor and chassis if a weighing gives neither that mass nor the axles.
+pub const ASSUMED_VEHICLE_KG: u32 = 15_000;
 
 /// Gross mass rating of most containers (ISO 668, amendment 1 of 2005).
 const RATING_USUAL_KG: f64 = 30_480.0;

@@ -59,7 +59,7 @@ pub(super) fn typical_vehicle_tare(axles: usize) -> Tare {
         4 => (12_500.0, 1_100.0),
         5 => (14_200.0, 1_000.0),
         6 => (16_200.0, 1_200.0),
-        _ => (15_000.0, 1_500.0),
+        _ => (f64::from(super::ASSUMED_VEHICLE_KG), 1_500.0),
     };
     Tare { kg, sigma_kg }
 }

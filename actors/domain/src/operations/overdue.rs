@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use crate::base::detail::Detail;
+use crate::base::finding::FindingCode;
 use crate::base::id::{InspectionNo, Timestamp};
 use crate::base::version::Rule;
 use crate::cluster::alarm::{ALARMS_MAX, AlarmKey, BackupAlarm};
@@ -141,7 +142,12 @@ fn alarm_causes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> BTreeM
             {
                 detail!("scanner-records-waiting", scanner = id)
             }
-            ScannerState::Ok | ScannerState::Closed => continue,
+            ScannerState::Closed => continue,
+            ScannerState::Ok => match scanner.fault().map(|fault| fault.code) {
+                None => continue,
+                Some(FindingCode::ClockOff) => detail!("scanner-clock-off", scanner = id),
+                Some(_) => detail!("scanner-faulty", scanner = id),
+            },
             ScannerState::GatewaySilent => {
                 detail!("scanner-gateway-silent", scanner = id)
             }

@@ -1,0 +1,13 @@
+scanner-faulty = the latest record of { $scanner } shows a fault, so it cannot clear a container; see DEVICE_FAULT in that case, and check the device
+scanner-clock-off = the clock of { $scanner } is off by more than its window; the gateway's log says by how much. Correct the clock or time_zone
+device-clock-ahead = the device's clock is { $offset_s } s ahead, so the capture time was corrected
+device-clock-behind = the device's clock is { $offset_s } s behind, so the capture time was corrected
+portal-reports-alarm = the portal's N42 record states an alarm
+portal-reports-fault = the portal reports a fault during this pass
+portal-background-implausible = a gamma background of { $rate } counts/s is implausible for a portal's panel
+portal-background-stuck = the gamma background has not changed for minutes
+portal-counts-stuck = a gamma detector keeps reporting the same counts
+portal-counts-low = a gamma detector counts too little for the shadow of a truck
+portal-neutrons-stopped = the neutron detectors have stopped counting
+portal-pass-incomplete = a part of the pass is missing or unreadable
+portal-log-gap = the portal's log has a gap in or before this pass, which may hide an alarm

@@ -452,3 +452,45 @@ fn real_scans_decode_to_the_pinned_pixels() {
         "26dfefb4f6bd750576461b98d5810ed3a807266e1a440848089409c246bfa3d6"
     );
 }
+
+fn top_of(file: &[u8], percent: u32) -> Originals {
+    let image = decode_grey(file);
+    let top = imageops::crop_imm(&image, 0, 0, image.width(), image.height() * percent / 100).to_image();
+    read_images(&[&encoded(top, ImageFormat::Tiff)], ImageSetup::default())
+}
+
+#[test]
+fn image_without_the_floor_is_inconclusive() {
+    for (percent, is_cropped) in [(39, true), (60, true), (95, false), (100, false)] {
+        let originals = top_of(&sample_file("honest.png"), percent);
+        assert_eq!(
+            originals.images[0].defect(),
+            is_cropped.then_some(&Defect::MissingFloor),
+            "{percent}"
+        );
+        let evidence = measure(&originals, &[false], 0).remove(0).evidence;
+        assert_eq!(
+            evidence.final_step().unwrap().ability == DetectionCapability::Shielded,
+            is_cropped
+        );
+    }
+}
+
+#[test]
+#[ignore = "slow: scanners"]
+fn real_scans_show_their_floor_unless_cropped() {
+    let Some(scans) = real_scans("") else { return };
+    let mut missed = Vec::new();
+    for (index, file) in scans.iter().enumerate() {
+        let whole = read_images(&[file], ImageSetup::default());
+        assert!(
+            whole
+                .images
+                .iter()
+                .all(|image| image.defect() != Some(&Defect::MissingFloor)),
+            "{index}"
+        );
+        missed.extend(top_of(file, 55).findings.is_empty().then_some(index));
+    }
+    assert_eq!(missed, [0_usize; 0]);
+}

@@ -50,6 +50,11 @@ impl Mapping {
         }
     }
 
+    pub(super) fn has_unreadable_vehicle_mass(&self, root: &Node) -> bool {
+        let text = self.vehicle_mass.as_ref().and_then(|path| path.first_text(root));
+        text.is_some_and(|text| self.parse_kg(text).is_err())
+    }
+
     /// Adds the normalised measurement files to `record`, or a problem if they cannot be produced.
     pub(super) fn add_measurements(&self, root: &Node, record: &mut Record) {
         // A dash means that there is no container, so drop it. NOREAD is kept if the record also has a real number,
@@ -88,14 +93,15 @@ impl Mapping {
             );
         }
         if self.gross_mass.is_some() {
-            match self.masses(root) {
+            match self.masses(root, &mut record.problems) {
                 Ok(masses) => add("weighing.json", FileKind::Weighing, DeviceFile::Weighing(masses)),
                 Err(problem) => record.problems.push(problem),
             }
         }
     }
 
-    fn masses(&self, root: &Node) -> Result<Masses, String> {
+    /// Reads both masses. An unreadable vehicle mass is added to `problems`, because the gross mass still bounds the load.
+    fn masses(&self, root: &Node, problems: &mut Vec<String>) -> Result<Masses, String> {
         let read = |name: &str, path: &Option<Path>| match path.as_ref().and_then(|path| path.first_text(root)) {
             Some(text) => self
                 .parse_kg(text)
@@ -105,7 +111,10 @@ impl Mapping {
         let gross_kg = read("gross", &self.gross_mass)?;
         let gross_kg =
             gross_kg.ok_or("the record has no gross mass; check the scale, and gross_mass in the mapping")?;
-        let vehicle_kg = read("vehicle", &self.vehicle_mass)?;
+        let vehicle_kg = read("vehicle", &self.vehicle_mass).unwrap_or_else(|problem| {
+            problems.push(problem);
+            None
+        });
         if vehicle_kg > Some(gross_kg) {
             return Err("the vehicle mass exceeds the gross mass; check both keys in the mapping".to_owned());
         }

@@ -15,7 +15,8 @@ use encoding_rs::Encoding;
 use jiff::tz::TimeZone;
 use portcullis_detectors::file_type;
 use portcullis_documents::tree::{Node, Path};
-use portcullis_domain::scan::{CONTAINERS_MAX, FileKind};
+use portcullis_domain::detail::Detail;
+use portcullis_domain::scan::{CONTAINERS_MAX, FileKind, TimeSpan};
 use serde::Deserialize;
 
 pub use self::log::{LOG_HEAD_BYTES, LogReader, LogRecord};
@@ -23,7 +24,7 @@ use self::measurement::{DecimalMarkSetting, MassUnit};
 pub use self::names::{
     container_numbers_in, container_numbers_in_path, end_of_date_in, glob_matches, kind_from_extension,
 };
-use self::names::{is_valid_number, parse_container_field};
+use self::names::{is_valid_number, join_number_parts, parse_container_field};
 
 /// The maximum size of a record, in bytes.
 pub const RECORD_BYTES_MAX: usize = 1 << 20;
@@ -104,6 +105,8 @@ pub struct Record {
     pub id: Option<String>,
     /// The capture time, in milliseconds since 1970.
     pub captured_at_ms: Option<u64>,
+    /// The duration of a pass, or the interval that a coarse time stands for.
+    pub span: TimeSpan,
     /// The container numbers, as written in the record.
     pub containers: Vec<String>,
     /// Licence plates.
@@ -116,6 +119,8 @@ pub struct Record {
     pub alarms: Vec<String>,
     /// The failures reported by the device's own software, such as a detection algorithm that failed.
     pub failures: Vec<String>,
+    /// Signs that the device was not working, which it did not report as a failure before the record.
+    pub faults: Vec<Detail>,
     /// Descriptions of values that could not be read.
     pub problems: Vec<String>,
     /// A weighbridge's masses and a camera's numbers, as normalised JSON.
@@ -240,10 +245,15 @@ impl Mapping {
         };
         let mut record = Record {
             id: texts(self.id.as_slice()).into_iter().next(),
-            containers: texts(&self.containers)
-                .into_iter()
-                .flat_map(parse_container_field)
-                .collect(),
+            containers: join_number_parts(
+                self.containers
+                    .iter()
+                    .flat_map(|path| path.select(root))
+                    .map(|node| node.text.as_str()),
+            )
+            .into_iter()
+            .flat_map(parse_container_field)
+            .collect(),
             plates: texts(&self.plates),
             staff: texts(&self.staff),
             alarms: labelled_texts(&self.alarms),
@@ -273,6 +283,7 @@ impl Mapping {
             return None;
         }
         if self.time.is_some() {
+            record.span.after_ms = time.as_deref().and_then(|text| self.coarse_time_ms(text)).unwrap_or(0);
             let time = time
                 .ok_or("the record has no capture time")
                 .and_then(|text| self.parse_time(&text));
@@ -286,6 +297,27 @@ impl Mapping {
             record.add_mentioned_numbers(tree::container_numbers(root));
         }
         Some(record)
+    }
+
+    /// Returns the length of the interval that a time without seconds stands for.
+    fn coarse_time_ms(&self, text: &str) -> Option<u32> {
+        self.parse_time(text).ok().filter(|ms| ms.is_multiple_of(60_000))?;
+        let field_count = match &self.time_format {
+            Some(format) if format.contains("%s") => return None,
+            Some(format) => {
+                let parts = jiff::fmt::strtime::parse(format, text).ok()?;
+                [parts.hour(), parts.minute(), parts.second()].iter().flatten().count()
+            }
+            None => {
+                let time = text.split_once(['T', 't', ' ']).map_or("", |(_, time)| time);
+                time.chars()
+                    .filter(|c| *c != ':')
+                    .take_while(char::is_ascii_digit)
+                    .count()
+                    / 2
+            }
+        };
+        [86_400_000, 3_600_000, 60_000].get(field_count).copied()
     }
 
     fn parse_time(&self, text: &str) -> Result<u64, &'static str> {

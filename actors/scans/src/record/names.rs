@@ -1,5 +1,7 @@
 //! Extracts file kinds, container numbers and dates from file names, paths and record fields.
 
+use std::collections::BTreeSet;
+
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 pub use portcullis_documents::tree::glob_matches;
@@ -62,6 +64,29 @@ pub fn container_numbers_in_path(path: &str) -> Vec<String> {
 
 pub(super) fn is_valid_number(text: &str) -> bool {
     EquipmentId::new(text).is_ok_and(|number| number.findings().is_empty())
+}
+
+/// Joins consecutive fields that together form one number, such as owner code, serial number and check digit. Drops
+/// repeated results.
+pub(super) fn join_number_parts<'a>(fields: impl Iterator<Item = &'a str>) -> Vec<String> {
+    let (fields, mut texts, mut start) = (Vec::from_iter(fields), Vec::new(), 0);
+    while start < fields.len() {
+        let forms_number = |count: &usize| {
+            fields.get(start..start + count).is_some_and(|parts| {
+                let symbols = String::from_iter(parts.concat().chars().filter(|c| !" -".contains(*c)));
+                // A `?` is an illegible digit.
+                symbols.len() == 11
+                    && parts[0].contains(char::is_alphabetic)
+                    && !container_numbers_in(&symbols.replace('?', "0")).is_empty()
+            })
+        };
+        let count = (1..=4).find(forms_number).unwrap_or(1);
+        texts.push(fields[start..start + count].concat());
+        start += count;
+    }
+    let mut seen = BTreeSet::new();
+    texts.retain(|text| seen.insert(text.clone()));
+    texts
 }
 
 /// Splits a record's container field into numbers. Operators may type both numbers of a trailer into one field, or add

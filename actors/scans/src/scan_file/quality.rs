@@ -53,6 +53,8 @@ pub(crate) enum Defect {
         "the image is overexposed: the container is as white as the air; export the full grey range, without contrast adjustments"
     )]
     Overexposed,
+    #[error("the image ends above the container's floor; export the whole scan, with the chassis")]
+    MissingFloor,
 }
 
 impl Scan {

@@ -111,7 +111,7 @@ impl Scan {
         outline.map_or(0, |outline| outline.boxes.len())
     }
 
-    fn rough_pitch(&self) -> Pitch {
+    pub(super) fn rough_pitch(&self) -> Pitch {
         let spacing_um = |whole_um: u32, pixels: u32| (whole_um / pixels).clamp(*PITCH_UM.start(), *PITCH_UM.end());
         Pitch {
             column_um: spacing_um(ASSUMED_VEHICLE_SIZE_UM.0, self.exposed_width())

@@ -6,6 +6,7 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 use image::codecs::png::{CompressionType, FilterType, PngEncoder};
 use image::{ExtendedColorType, ImageEncoder as _};
+use portcullis_domain::finding::Finding;
 
 use super::Scan;
 use super::decode::GZIP_MAGIC;
@@ -17,6 +18,14 @@ pub(crate) fn shrink(file: &[u8], bytes_max: usize) -> Option<(&'static str, Vec
     let fits = |content: &Vec<u8>| content.len() <= bytes_max;
     let lossless = gzipped(file, bytes_max).filter(fits).map(|content| (".gz", content));
     lossless.or_else(|| Some((".binned.png", binned(file).filter(fits)?)))
+}
+
+pub(crate) fn lost_findings(file: &[u8], shrunk: &[u8]) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    if !shrunk.starts_with(&GZIP_MAGIC) {
+        _ = Scan::decode(file, &mut findings);
+    }
+    findings
 }
 
 fn gzipped(file: &[u8], bytes_max: usize) -> Option<Vec<u8>> {

@@ -58,6 +58,7 @@ fn log_with_salted_record(key_seed: u8, salts: ScanSalts, change: fn(&mut Scan))
         }],
         setup: ImageSetup::default(),
         findings: vec![Finding::new(FindingCode::RecognitionAlarm, "record", "gun")],
+        observations: Default::default(),
     };
     let signature = SigningKey::from_bytes(&[key_seed; 32]).sign(&submission.signed_bytes());
     let record = SignedRecord {

@@ -136,6 +136,7 @@ fn scanner_row(scanner: &pb::list_scanners_response::Scanner, now: u64) -> Marku
         pb::ScannerState::GatewaySilent => (say!("equipment-gateway-silent"), true),
         pb::ScannerState::FolderUnreadable => (say!("equipment-folder-unreadable"), true),
         pb::ScannerState::Quiet => (say!("equipment-quiet"), true),
+        pb::ScannerState::Faulty => (say!("equipment-faulty"), true),
     };
     html! {
         tr {

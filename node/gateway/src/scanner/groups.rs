@@ -43,6 +43,8 @@ pub(super) struct ScanGroup {
     /// If the path of `primary` contains a date, the latest time at which that day ends in any time zone, in
     /// milliseconds since 1970.
     pub(super) path_date_ms: Option<u64>,
+    /// How far the device's clock was ahead, in milliseconds. The record keeps its stated time.
+    pub(super) clock_offset_ms: i64,
     /// Set if the scan is one record within a log file. `files` is then empty.
     pub(super) log_part: Option<Arc<LogPart>>,
 }
@@ -469,6 +471,7 @@ fn record_group(primary: &Entry, mut record: Record, listing: &Listing) -> ScanG
         record,
         has_record: true,
         path_date_ms: None,
+        clock_offset_ms: 0,
         background: None,
         log_part: None,
         files,
@@ -495,6 +498,7 @@ fn standalone_group((primary, kind): (&Entry, FileKind), low_suffix: Option<&str
         record,
         has_record: false,
         path_date_ms: None,
+        clock_offset_ms: 0,
         background: None,
         log_part: None,
         files,

@@ -4,19 +4,24 @@
 //! Each poll reads only the appended bytes. Offsets are not persisted: after a restart, restore or rename, a log is
 //! re-read from the start and the journal filters out delivered records.
 
+mod zeros;
+
 use std::collections::BTreeMap;
 use std::fs::File;
-use std::io;
+use std::io::{self, Read, Seek as _};
 use std::os::unix::fs::FileExt as _;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use flate2::read::MultiGzDecoder;
 use portcullis_command::failure::{Failure, sanitize_text};
 use portcullis_command::output::print_stderr;
 use portcullis_command::time;
 use portcullis_domain::scan::FileKind;
 use portcullis_scans::record::{LOG_HEAD_BYTES, LogReader, LogRecord, glob_matches, kind_from_extension};
 
+use self::zeros::ZeroRuns;
+use super::device_clock::Stamp;
 use super::groups::{LogPart, ScanGroup};
 use super::journal::Journal;
 use super::listing::{Entry, Fingerprint, Listing};
@@ -33,9 +38,8 @@ const EDGE_BYTES: u64 = 1024;
 /// A fully delivered log that has been idle this long is marked as done in the journal, so that a restart does not
 /// re-read it.
 const RETIRE_AFTER: Duration = Duration::from_secs(3600);
-/// A newly appended record should be dated close to the time at which the file was written. If its timestamp, read as
-/// UTC, differs by more than this, the portal must be in another time zone.
-const UTC_DIFFERENCE_MAX_MS: u64 = 30 * 60_000;
+/// A table that starts with more old rows than this is an archive, and they are dropped while it is read.
+const OLD_ROWS_MAX: usize = 50_000;
 /// Never treated as logs, although documentation and scripts may contain log excerpts.
 const NON_LOG_PATTERNS: [&str; 3] = ["*.md", "*.py", "*.toml"];
 
@@ -49,6 +53,8 @@ pub(super) struct Logs {
     undelivered: BTreeMap<Fingerprint, ScanGroup>,
     /// [`Journal::rollbacks`] at the latest update.
     pub(super) rollbacks: u64,
+    /// The last line of each portal log that has changed. The caller takes them.
+    pub(super) latest_lines: Vec<Stamp>,
 }
 
 /// The read position in one log.
@@ -61,13 +67,27 @@ struct Tail {
     /// The first and last `EDGE_BYTES` of the data read so far.
     edges: [Vec<u8>; 2],
     changed_at: Instant,
+    /// The corrected modification time at the last read.
+    written_ms: u64,
     finished: Vec<Fingerprint>,
     unfinished: Vec<ScanGroup>,
+    /// The offset of the first byte after any leading zeros.
+    start: u64,
+    zeros: ZeroRuns,
+    /// Whether the file's start shows its format. Otherwise the format is that of the file that it replaced.
+    is_recognised: bool,
+    /// Whether the file is compressed, and damaged or still being written.
+    is_cut_short: bool,
+    /// Since when a part of the log has been unreadable, and whether that was reported.
+    damage: Option<(Instant, bool)>,
 }
 
 fn may_be_log(entry: &Entry) -> bool {
     let name = entry.split_path().1;
     is_data_file(entry)
+        || ["*.csv.gz", "*.txt.gz"]
+            .iter()
+            .any(|pattern| glob_matches(pattern, name))
         || (kind_from_extension(name) == FileKind::Raw
             && !NON_LOG_PATTERNS.iter().any(|pattern| glob_matches(pattern, name)))
 }
@@ -77,9 +97,24 @@ fn read_at(file: &File, offset: u64, length: u64) -> io::Result<Vec<u8>> {
     file.read_exact_at(&mut bytes, offset).map(|()| bytes)
 }
 
-fn edges(file: &File, end: u64) -> io::Result<[Vec<u8>; 2]> {
-    let length = end.min(EDGE_BYTES);
-    Ok([read_at(file, 0, length)?, read_at(file, end - length, length)?])
+fn edges(file: &File, start: u64, end: u64) -> io::Result<[Vec<u8>; 2]> {
+    let length = (end - start).min(EDGE_BYTES);
+    Ok([read_at(file, start, length)?, read_at(file, end - length, length)?])
+}
+
+fn is_compressed(entry: &Entry) -> bool {
+    glob_matches("*.gz", entry.split_path().1)
+}
+
+/// Returns the decompressed content from `offset` up to the listed size.
+fn content<'a>(mut file: &'a File, entry: &Entry, offset: u64) -> io::Result<Box<dyn Read + 'a>> {
+    file.seek(io::SeekFrom::Start(offset))?;
+    let bytes = file.take(entry.size - offset);
+    Ok(if is_compressed(entry) {
+        Box::new(MultiGzDecoder::new(bytes).take(UNREAD_BYTES_MAX))
+    } else {
+        Box::new(bytes)
+    })
 }
 
 fn to_group(log: &Entry, source: LogRecord, is_finished: bool) -> (Fingerprint, ScanGroup) {
@@ -94,6 +129,7 @@ fn to_group(log: &Entry, source: LogRecord, is_finished: bool) -> (Fingerprint, 
         record,
         has_record: true,
         path_date_ms: None,
+        clock_offset_ms: 0,
         files: Vec::new(),
         background: None,
         log_part: Some(Arc::new(LogPart {
@@ -106,28 +142,50 @@ fn to_group(log: &Entry, source: LogRecord, is_finished: bool) -> (Fingerprint, 
 }
 
 impl Tail {
-    /// Starts tailing a file, or returns `None` if it is not a log.
-    fn start(file: &File, entry: &Entry, scanner: &Scanner) -> io::Result<Option<Self>> {
-        let head = read_at(file, 0, entry.size.min(LOG_HEAD_BYTES as u64))?;
-        let reader = LogReader::recognise(&head, entry.split_path().1, scanner.mapping.as_ref());
+    /// Starts tailing a file, or returns `None` if it is not a log. A file that replaces a log is always one.
+    fn start(file: &File, entry: &Entry, scanner: &Scanner, replaced: Option<&Self>) -> io::Result<Option<Self>> {
+        let (zeros, start) = ZeroRuns::skip_leading(file, entry.size)?;
+        let (name, mapping, mut head) = (entry.split_path().1, scanner.mapping.as_ref(), Vec::new());
+        content(file, entry, start)?
+            .take(LOG_HEAD_BYTES as u64)
+            .read_to_end(&mut head)?;
+        let reader = LogReader::recognise(&head, name, mapping);
+        let is_recognised = reader.is_some();
+        let reader = reader.or_else(|| Some(replaced?.reader.restarted(&head, name, mapping)));
         Ok(reader.map(|reader| Self {
             reader,
             fingerprint: Fingerprint::default(),
-            offset: 0,
+            offset: start,
             edges: Default::default(),
             changed_at: Instant::now(),
             finished: Vec::new(),
             unfinished: Vec::new(),
+            start,
+            zeros,
+            is_recognised,
+            written_ms: 0,
+            is_cut_short: false,
+            damage: replaced.and_then(|tail| tail.damage),
         }))
     }
 
     fn was_appended_to(&self, file: &File, entry: &Entry) -> bool {
-        entry.size > self.offset && edges(file, self.offset).is_ok_and(|edges| edges == self.edges)
+        entry.size > self.offset
+            && !is_compressed(entry)
+            && (self.is_recognised || self.offset - self.start >= LOG_HEAD_BYTES as u64)
+            && edges(file, self.start, self.offset).is_ok_and(|edges| edges == self.edges)
+            && !self.zeros.any_filled(file)
     }
 
-    /// Reads up to the listed size, ignoring later appends, and returns the newly finished records. After a failed
-    /// read, `edges` no longer matches, so the next attempt starts over.
-    fn advance(&mut self, file: &File, entry: &Entry) -> io::Result<Vec<LogRecord>> {
+    /// Returns whether the file is unchanged. A network share can fill a gap without changing the file's size or time.
+    fn is_current(&self, entry: &Entry) -> bool {
+        self.fingerprint == entry.fingerprint
+            && !(self.zeros.any() && matches!(entry.open(), Ok(Some(file)) if self.zeros.any_filled(&file)))
+    }
+
+    /// Reads up to the listed size, ignoring later appends, and returns the newly finished records, without leading
+    /// ones from before `since_ms`. After a failed read, `edges` no longer matches, so the next attempt starts over.
+    fn advance(&mut self, file: &File, entry: &Entry, since_ms: u64) -> io::Result<Vec<LogRecord>> {
         if entry.size - self.offset > UNREAD_BYTES_MAX {
             let reason = format!(
                 "it has more than {} MiB; split it into daily files",
@@ -135,16 +193,50 @@ impl Tail {
             );
             return Err(io::Error::other(reason));
         }
-        let new_edges = edges(file, entry.size)?;
-        while self.offset < entry.size {
-            let chunk = read_at(file, self.offset, CHUNK_BYTES.min(entry.size - self.offset))?;
+        let new_edges = edges(file, self.start, entry.size)?;
+        let mut content = content(file, entry, self.offset)?;
+        let (mut records, mut skipped) = (Vec::new(), 0);
+        while !self.is_cut_short {
+            let mut chunk = Vec::new();
+            match content.by_ref().take(CHUNK_BYTES).read_to_end(&mut chunk) {
+                Ok(0) => break,
+                Err(error) if !is_compressed(entry) => return Err(error),
+                result => self.is_cut_short = result.is_err(),
+            }
             self.reader.push(&chunk);
+            if !is_compressed(entry) {
+                self.zeros.find(&chunk, self.offset);
+            }
             self.offset += chunk.len() as u64;
+            if self.reader.is_table() {
+                records.extend(self.reader.take_records(entry.modified_ms));
+                if records.len() > OLD_ROWS_MAX {
+                    skipped += skip_old_records(&mut records, since_ms, true);
+                }
+            }
         }
+        self.is_cut_short |= is_compressed(entry) && self.offset >= UNREAD_BYTES_MAX;
         (self.fingerprint, self.edges, self.changed_at) = (entry.fingerprint, new_edges, Instant::now());
-        let records = self.reader.take_records(entry.modified_ms);
-        let unfinished = self.reader.unfinished_records(entry.modified_ms).into_iter();
-        self.unfinished = unfinished.map(|record| to_group(entry, record, false).1).collect();
+        records.extend(self.reader.take_records(entry.modified_ms));
+        let is_archive = skipped > 0 || is_compressed(entry);
+        skipped += skip_old_records(&mut records, since_ms, is_archive);
+        if skipped > 0 {
+            let (name, since) = (&entry.name, time::format_date_time(since_ms));
+            print_stderr(sanitize_text(&format!(
+                "{name}: {skipped} records are from before {since} and are left out; `scanner submit` sends them."
+            )));
+        }
+        // Where a compressed copy breaks off, its last record must not replace the complete one.
+        let mut unfinished = if self.is_cut_short {
+            Vec::new()
+        } else {
+            self.reader.unfinished_records(entry.modified_ms)
+        };
+        skip_old_records(&mut unfinished, since_ms, is_archive);
+        self.unfinished = unfinished
+            .into_iter()
+            .map(|record| to_group(entry, record, false).1)
+            .collect();
         Ok(records)
     }
 
@@ -156,19 +248,18 @@ impl Tail {
     }
 }
 
-/// Drops the leading records that predate `since_ms`. A log with only older records is left intact, since it must have
-/// been copied in deliberately.
-fn skip_old_records(records: &mut Vec<LogRecord>, since_ms: u64, name: &str) {
+/// Drops the leading records that predate `since_ms`, and returns their number. Unless it is an archive, a log with only
+/// older records is left intact, since it must have been copied in deliberately.
+fn skip_old_records(records: &mut Vec<LogRecord>, since_ms: u64, is_archive: bool) -> usize {
     let is_old = |item: &LogRecord| item.record.captured_at_ms.is_some_and(|at| at < since_ms);
     let first_recent = records
         .iter()
         .position(|item| item.record.captured_at_ms >= Some(since_ms));
-    if let Some(last_old) = records[..first_recent.unwrap_or(0)].iter().rposition(is_old) {
-        let (count, since) = (records.drain(..=last_old).count(), time::format_date_time(since_ms));
-        print_stderr(sanitize_text(&format!(
-            "{name}: {count} records are from before {since} and are left out; `scanner submit` sends them."
-        )));
-    }
+    let end = first_recent.unwrap_or(if is_archive { records.len() } else { 0 });
+    records[..end]
+        .iter()
+        .rposition(is_old)
+        .map_or(0, |last_old| records.drain(..=last_old).count())
 }
 
 impl Logs {
@@ -183,10 +274,16 @@ impl Logs {
     ) -> (Vec<ScanGroup>, Option<Failure>) {
         let rollbacks = journal.map_or(0, |journal| journal.rollbacks);
         let is_restored = std::mem::replace(&mut self.rollbacks, rollbacks) != rollbacks;
+        if is_restored {
+            // Forces a read from the start. The tail stays, because a rotated table has no header of its own.
+            for tail in self.tails.values_mut() {
+                (tail.fingerprint, tail.edges) = Default::default();
+            }
+        }
         let stale = self
             .tails
             .keys()
-            .filter(|name| is_restored || listing.get(name).is_none());
+            .filter(|name| listing.get(name).is_none_or(|entry| is_restored && !is_new(entry)));
         for name in Vec::from_iter(stale.cloned()) {
             self.remove_tail(&name);
         }
@@ -194,10 +291,7 @@ impl Logs {
             .retain(|name, key| listing.get(name).is_some_and(|entry| entry.fingerprint == *key));
         let mut failure = None;
         for entry in listing.values().filter(|entry| is_new(entry) && may_be_log(entry)) {
-            let is_current = self
-                .tails
-                .get(&entry.name)
-                .is_some_and(|tail| tail.fingerprint == entry.fingerprint);
+            let is_current = self.tails.get(&entry.name).is_some_and(|tail| tail.is_current(entry));
             if is_current || self.non_logs.contains_key(&entry.name) {
                 continue;
             }
@@ -236,7 +330,7 @@ impl Logs {
             .is_some_and(|tail| tail.was_appended_to(&file, entry));
         let is_first_read = !self.contains(entry);
         if !has_grown {
-            let tail = Tail::start(&file, entry, scanner)?;
+            let tail = Tail::start(&file, entry, scanner, self.tails.get(name))?;
             self.remove_tail(name);
             self.tails.extend(tail.map(|tail| (name.clone(), tail)));
         }
@@ -244,19 +338,20 @@ impl Logs {
             self.non_logs.insert(name.clone(), entry.fingerprint);
             return Ok(());
         };
-        let mut records = tail.advance(&file, entry)?;
-        if let Some(journal) = journal.filter(|_| !has_grown) {
-            skip_old_records(&mut records, journal.since_ms, name);
-        }
-        let assumes_utc = tail.reader.assumes_utc();
-        if assumes_utc && is_first_read {
+        let since_ms = journal.filter(|_| !has_grown).map_or(0, |journal| journal.since_ms);
+        let records = tail.advance(&file, entry, since_ms)?;
+        let previous_write_ms = std::mem::replace(&mut tail.written_ms, entry.corrected_mtime_ms);
+        let latest_ms = tail
+            .reader
+            .latest_line_ms(entry.modified_ms)
+            .filter(|_| !is_compressed(entry));
+        self.latest_lines
+            .extend(latest_ms.map(|at| Stamp::of_log_line(at, entry)));
+        if tail.reader.assumes_utc() && is_first_read {
             print_stderr(sanitize_text(&format!(
                 "{name}: its times have no zone and are read as UTC; set time_zone in the mapping."
             )));
         }
-        let latest_ms = records.last().and_then(|last| last.record.captured_at_ms);
-        let has_clock_offset =
-            latest_ms.is_some_and(|at| at.abs_diff(entry.corrected_mtime_ms) > UTC_DIFFERENCE_MAX_MS);
         // `remove_tail` may have queued an unfinished version of a pass that has now been read again. Drop that
         // version, so that it cannot overwrite the more complete one in the cluster.
         let fresh_records = || {
@@ -268,19 +363,43 @@ impl Logs {
         self.undelivered.retain(|_, queued| {
             !queued.is_incomplete(false) || fresh_records().all(|item| item.id != queued.record.id)
         });
-        for record in records {
+        let (count, mut previous_ms) = (records.len(), None);
+        for (index, record) in records.into_iter().enumerate() {
+            let stated_ms = record.record.captured_at_ms;
             let (key, mut group) = to_group(entry, record, true);
-            if assumes_utc && has_grown && has_clock_offset {
-                let problem =
-                    "the portal's clock is not on UTC, so the capture time is wrong; set time_zone in the mapping";
-                group.record.problems.push(problem.to_owned());
+            // A record without a readable time is dated by the file, which is exact only for the last one.
+            if stated_ms.is_none() && index + 1 < count {
+                let age_ms = entry
+                    .corrected_mtime_ms
+                    .saturating_sub(previous_ms.unwrap_or(previous_write_ms));
+                group.record.span.before_ms = u32::try_from(age_ms).unwrap_or(u32::MAX);
             }
+            previous_ms = stated_ms.or(previous_ms);
             tail.finished.push(key);
             if journal.is_none_or(|journal| !journal.contains(&key)) {
                 self.undelivered.entry(key).or_insert(group);
             }
         }
         Ok(())
+    }
+
+    /// Warns once about each log that has been partly unreadable for `grace`, and returns their number.
+    pub(super) fn report_damage(&mut self, grace: Duration, now: Instant) -> usize {
+        let mut count = 0;
+        for (name, tail) in &mut self.tails {
+            let is_damaged = tail.is_cut_short || tail.reader.is_unreadable() || tail.zeros.has_gap();
+            tail.damage = is_damaged.then(|| tail.damage.unwrap_or((now, false)));
+            if let Some((since, is_reported)) = &mut tail.damage
+                && now - *since >= grace
+                && !std::mem::replace(is_reported, true)
+            {
+                print_stderr(sanitize_text(&format!(
+                    "{name}: a part of this log is unreadable or filled with zeros, and is not screened; check the device."
+                )));
+                count += 1;
+            }
+        }
+        count
     }
 
     pub(super) fn contains(&self, entry: &Entry) -> bool {

@@ -3,6 +3,7 @@
 mod arrivals;
 mod catch_up;
 mod clock;
+mod device_clock;
 mod groups;
 mod heartbeat;
 mod index;
@@ -43,6 +44,8 @@ use self::metrics::ScannerMetrics;
 use self::sender::Sender;
 use self::settings::{Scanner, Settings, read_mapping};
 use self::watcher::Watcher;
+#[doc(hidden)]
+pub use self::watcher::stepped::SteppedFolder;
 use crate::fence::{Fence, follow};
 use crate::state::{create_private_dir, lock_state_dir};
 

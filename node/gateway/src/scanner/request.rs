@@ -4,15 +4,19 @@
 mod damage_tests;
 mod images;
 
+use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::Digest;
 use portcullis_domain::scan::{CONTAINERS_MAX, FILES_MAX, FileKind, NAMES_MAX};
 use portcullis_proto::v1;
-use portcullis_scans::originals::{DecodeBudget, is_incomplete, portal_start_ms, shrink_image};
+use portcullis_scans::originals::{
+    DecodeBudget, findings_lost_by_shrinking, is_incomplete, portal_start_ms, shrink_image,
+};
 use portcullis_scans::recording::Recording;
 use portcullis_wire::scan::{
     FILE_BYTES_MAX, INTERPRETED_FILES_MAX, NAME_BYTES_MAX, REMARKS_MAX, REQUEST_BYTES_MAX, encode_file_kind,
     encode_setup,
 };
+use portcullis_wire::vocabulary::encode_finding;
 
 use super::groups::ScanGroup;
 use super::settings::Scanner;
@@ -73,7 +77,7 @@ fn scan_id(group: &ScanGroup) -> Option<String> {
 }
 
 /// Reads the scan's first portal record, if possible.
-fn portal_record(group: &ScanGroup) -> Option<Vec<u8>> {
+pub(super) fn portal_record(group: &ScanGroup) -> Option<Vec<u8>> {
     let (_, _, entry) = group.files.iter().find(|(_, kind, _)| *kind == FileKind::Portal)?;
     entry
         .as_ref()
@@ -122,6 +126,16 @@ fn generated_files(group: &ScanGroup, level: UploadLevel) -> Vec<v1::ScanFile> {
 
 /// Reads a scan for submission. Returns `None` if a file has changed since it was listed.
 pub(super) fn prepare(group: &ScanGroup, scanner: &Scanner, level: UploadLevel) -> Option<Prepared> {
+    prepare_with(group, scanner, level, &mut is_incomplete)
+}
+
+/// Like [`prepare`], with the caller's test for truncated files.
+pub(super) fn prepare_with(
+    group: &ScanGroup,
+    scanner: &Scanner,
+    level: UploadLevel,
+    is_incomplete: &mut dyn FnMut(FileKind, &[u8]) -> bool,
+) -> Option<Prepared> {
     let record = &group.record;
     let (mut problems, mut is_truncated) = (record.problems.clone(), false);
     let background = group.background.clone().filter(|_| lacks_background(group));
@@ -141,6 +155,12 @@ pub(super) fn prepare(group: &ScanGroup, scanner: &Scanner, level: UploadLevel) 
     });
     let (mut bytes_left, mut has_io_error) = ((REQUEST_BYTES_MAX - (1 << 20)) as u64, false);
     let mut has_unanalysed_image = false;
+    let mut findings = Vec::from_iter(
+        record
+            .faults
+            .iter()
+            .map(|fault| Finding::typed(FindingCode::DeviceFault, "device", fault.clone())),
+    );
     let mut scan_files = generated_files(group, level);
     let files_max = FILES_MAX - scan_files.len();
     for (mut name, mut kind, entry) in files.into_iter().take(files_max) {
@@ -180,6 +200,7 @@ pub(super) fn prepare(group: &ScanGroup, scanner: &Scanner, level: UploadLevel) 
                     && let Some((suffix, smaller)) = shrink_image(&original, limit.min(bytes_per_image) as usize)
                 {
                     name.push_str(suffix);
+                    findings.extend(findings_lost_by_shrinking(&original, &smaller));
                     (size, content) = (smaller.len() as u64, smaller);
                 }
             }
@@ -211,6 +232,13 @@ pub(super) fn prepare(group: &ScanGroup, scanner: &Scanner, level: UploadLevel) 
     let record_id = scan_id(group)?;
     let truncate = |texts: &[String], limit| Vec::from_iter(texts.iter().take(limit).map(|text| truncate_name(text)));
     let plates = truncate(&record.plates, NAMES_MAX);
+    let observations = v1::ScanObservations {
+        clock_offset_ms: group.clock_offset_ms,
+        before_ms: record.span.before_ms,
+        after_ms: record.span.after_ms,
+        findings: findings.iter().take(REMARKS_MAX).map(encode_finding).collect(),
+        signature: Default::default(),
+    };
     let record = v1::ScanRecord {
         scanner: scanner.name.clone(),
         record_id,
@@ -225,6 +253,7 @@ pub(super) fn prepare(group: &ScanGroup, scanner: &Scanner, level: UploadLevel) 
         problems: truncate(&problems, REMARKS_MAX),
         mentioned_containers: record.mentioned.clone(),
         damaged: record.is_damaged || has_unanalysed_image,
+        observations: (observations != v1::ScanObservations::default()).then_some(observations),
     };
     Some(Prepared {
         record,

@@ -154,11 +154,13 @@ impl Sender {
             downgrade_to_version_5(&mut record);
         }
         let submission = decode_record(record.clone()).map_err(|error| Failure::new(Exit::Error, error.to_string()))?;
-        let signature = self
-            .key
-            .as_ref()
-            .filter(|_| registration.needs_signature)
-            .map(|key| key.sign(&submission.signed_bytes()).to_vec());
+        let key = self.key.as_ref().filter(|_| registration.needs_signature);
+        let signature = key.map(|key| key.sign(&submission.signed_bytes()).to_vec());
+        if let (Some(key), Some(message), Some(observations)) =
+            (key, submission.signed_observations(), &mut record.observations)
+        {
+            observations.signature = key.sign(&message).to_vec().into();
+        }
         let request = v1::SubmitScanRequest {
             context: Some(v1::RequestContext {
                 source: record.scanner.clone(),

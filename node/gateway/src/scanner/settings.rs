@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use portcullis_command::failure::Failure;
@@ -46,6 +47,9 @@ pub(super) struct Scanner {
     pub(super) settle_time: Duration,
     /// An incomplete record is submitted anyway once it has not changed for this long.
     pub(super) incomplete_timeout: Duration,
+    pub(super) correct_clock: bool,
+    /// The measured clock offsets of all the gateway's scanners by name, in milliseconds.
+    pub(super) clock_offsets: Arc<Mutex<BTreeMap<String, i64>>>,
 }
 
 #[derive(Deserialize)]
@@ -69,6 +73,7 @@ struct RawScanner {
     energies_mev: Option<Vec<f64>>,
     pixel_mm: Option<[f64; 2]>,
     low_energy_suffix: Option<String>,
+    correct_clock: Option<bool>,
     #[serde(default)]
     ignore: Vec<String>,
 }
@@ -100,6 +105,8 @@ impl Scanner {
             ignore: Vec::new(),
             settle_time: Duration::from_secs(1),
             incomplete_timeout: Duration::from_secs(120),
+            correct_clock: true,
+            clock_offsets: Arc::default(),
         }
     }
 }
@@ -122,6 +129,7 @@ impl Settings {
             .with_file_name("");
         let state_dir = base.join(&raw.state_dir);
         let mut scanners: Vec<Scanner> = Vec::new();
+        let clock_offsets = Arc::default();
         for (name, raw_scanner) in raw.scanners {
             let mut mapping = raw_scanner
                 .mapping
@@ -146,6 +154,8 @@ impl Settings {
                 mapping,
                 low_energy_suffix: raw_scanner.low_energy_suffix.map(|suffix| suffix.to_lowercase()),
                 ignore: raw_scanner.ignore,
+                correct_clock: raw_scanner.correct_clock.unwrap_or(defaults.correct_clock),
+                clock_offsets: Arc::clone(&clock_offsets),
                 settle_time: raw
                     .settle_ms
                     .map_or(defaults.settle_time, |ms| Duration::from_millis(ms.into())),

@@ -17,6 +17,7 @@ use portcullis_scans::record::Mapping;
 use portcullis_wire::scan::decode_record;
 use serde_json::{Value, json};
 
+use super::device_clock::DeviceClock;
 use super::groups::{RecordCache, ScanGroup};
 use super::index::list;
 use super::listing::Entry;
@@ -127,6 +128,8 @@ pub(super) fn find_scans(path: &Path, scanner: &mut Scanner) -> Result<Vec<ScanG
     groups.extend(RecordCache::default().groups(&listing, scanner, &is_wanted));
     groups.sort_by_key(ScanGroup::sort_key);
     let unread = unread::find(&listing, &groups, &is_wanted);
+    logs.report_damage(std::time::Duration::ZERO, std::time::Instant::now());
+    DeviceClock::default().correct(&mut groups, logs.latest_lines, scanner);
     if !unread.is_empty() {
         print_stderr(sanitize_text(&unread::message(&unread)));
     }

@@ -1,6 +1,8 @@
 //! Watches one scanner's folder and submits each scan once it is complete. While the cluster is unreachable, scans stay
 //! queued in the folder.
 
+pub(super) mod stepped;
+
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -13,6 +15,7 @@ use portcullis_domain::backoff::Backoff;
 use portcullis_proto::v1;
 use tokio::time::{sleep, timeout};
 
+use super::device_clock::DeviceClock;
 use super::groups::{RecordCache, ScanGroup, may_start_scan};
 use super::heartbeat::{self, FolderHealth};
 use super::index::Index;
@@ -62,6 +65,7 @@ struct Folder {
     is_unmounted: bool,
     record_cache: RecordCache,
     logs: Logs,
+    clock: DeviceClock,
     /// All files present at this instant have been found, and every log was readable.
     listed_at: Option<Instant>,
     /// Scans that are not in the journal yet, keyed by their files' fingerprints.
@@ -128,6 +132,7 @@ async fn probe_forever<T>(scanner: &Scanner, health: &FolderHealth, metrics: &Sc
 impl Folder {
     fn new(journal: Journal) -> Self {
         Self {
+            clock: DeviceClock::open(journal.mount_file().with_extension("clock")),
             journal,
             index: Index::default(),
             watched: Listing::default(),
@@ -233,19 +238,23 @@ impl Folder {
         let is_new = |entry: &Entry| self.journal.is_new(entry);
         let (mut groups, log_error) = self.logs.update(&self.watched, scanner, &is_new, Some(&self.journal));
         let listing_error = listing_error.or(log_error);
+        let log_lines = std::mem::take(&mut self.logs.latest_lines);
         let is_new = |entry: &Entry| is_new(entry) && !self.logs.contains(entry);
         groups.extend(
             self.record_cache
                 .groups_among(&self.watched, &self.index.listing, scanner, &is_new),
         );
         groups.sort_by_key(ScanGroup::sort_key);
+        self.clock.correct(&mut groups, log_lines, scanner);
         let (mut previous, now) = (std::mem::take(&mut self.pending), Instant::now());
         for group in &groups {
             let key = group.fingerprints();
             let pending = previous.remove(&key).unwrap_or_else(|| Pending {
                 files: group.entries().cloned().collect(),
                 first_seen: now,
-                captured_at_ms: captured_at_ms(group),
+                captured_at_ms: captured_at_ms(group)
+                    .saturating_add_signed(-group.clock_offset_ms)
+                    .saturating_sub(group.record.span.before_ms.into()),
                 // No settle time for logs: they change constantly, and the end of each record is detectable.
                 not_before: if group.log_part.is_some() {
                     now
@@ -267,6 +276,7 @@ impl Folder {
             )));
             self.unread_to_report = unread.len();
         }
+        self.unread_to_report += self.logs.report_damage(scanner.incomplete_timeout, now);
         self.prune_watched(&groups);
         if listing_error.is_none() {
             self.listed_at = self.index.complete_until().map(|at| at.min(started_at));

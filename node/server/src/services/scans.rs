@@ -22,7 +22,7 @@ use portcullis_domain::ledger::{Ledger, Scope};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::scan_service_server::ScanService;
 use portcullis_scans::originals::Originals;
-use portcullis_wire::scan::{decode_define_scanner, decode_remove_scanner, encode_scanner, encode_scanner_state};
+use portcullis_wire::scan::{decode_define_scanner, decode_remove_scanner, encode_scanner, encode_scanner_health};
 use portcullis_wire::status;
 use portcullis_wire::write::encode_applied;
 use tokio::sync::Semaphore;
@@ -181,7 +181,7 @@ impl ScanService for GrpcServices {
         let visible = ledger.scanners().filter(|scanner| is_visible(&scanner.spec.terminal));
         let now = self.core.now(ledger);
         let encode = |scanner| pb::list_scanners_response::Scanner {
-            state: encode_scanner_state(ledger.scanner_state(scanner, now)).into(),
+            state: encode_scanner_health(ledger, scanner, now).into(),
             ..encode_scanner(scanner, now)
         };
         Ok(Response::new(pb::ListScannersResponse {

@@ -13,7 +13,7 @@ use portcullis_domain::scan::{
 use portcullis_proto::v1 as pb;
 use prost::bytes::Bytes;
 
-use super::{KINDS, decode_scanner_name};
+use super::{KINDS, Observations, decode_scanner_name};
 use crate::invalid::{self, InvalidField};
 
 /// The maximum size of a request.
@@ -49,6 +49,8 @@ pub struct Submission {
     pub setup: ImageSetup,
     /// The vendor's results, and any problems in reading the record.
     pub findings: Vec<Finding>,
+    /// The gateway's observations, which affect neither the revision nor [`Self::signed_bytes`].
+    pub observations: Observations,
 }
 
 /// A file of a record.
@@ -150,6 +152,8 @@ pub fn decode_record(record: pb::ScanRecord) -> Result<Submission, InvalidField>
         files,
         setup: decode_setup(record.setup.unwrap_or_default()).map_err(|invalid| invalid.within("setup"))?,
         findings,
+        observations: Observations::decode(record.observations.unwrap_or_default())
+            .map_err(|invalid| invalid.within("observations"))?,
     })
 }
 

@@ -1,12 +1,14 @@
-//! Derives the health of installed scanners from gateway heartbeats and the time since the last scan.
+//! Derives the health of installed scanners from gateway heartbeats and their latest records.
 //!
 //! Heartbeats are replicated, so every node has them, including a new leader. They are not in the decision log, so no
 //! decision may depend on them. Only their consequences are logged: alarms, and a gateway catching up after a restore.
 
 use super::Scanner;
 use crate::base::codec::canonical;
+use crate::base::finding::{Finding, FindingCode};
 use crate::base::id::{DeviceId, Timestamp};
 use crate::ledger::Ledger;
+use crate::sensing::scan::Scan;
 
 /// Even if its content is unchanged, a heartbeat is replicated this many times per validity period (`valid_ms`), so
 /// that one lost write raises no alarm.
@@ -39,6 +41,19 @@ pub enum ScannerState {
 }
 
 impl Scanner {
+    /// Returns the fault or clock error in the scanner's latest record. The scanner still delivers records, so this
+    /// does not affect its [`ScannerState`]. Unlike heartbeats, it is derived from the decision log.
+    pub fn fault(&self) -> Option<&Finding> {
+        self.installation.as_ref()?.fault.as_ref()
+    }
+
+    pub(super) fn update_fault(&mut self, scan: &Scan) {
+        let find = |code| scan.findings.iter().find(|finding| finding.code == code);
+        if let Some(installation) = &mut self.installation {
+            installation.fault = find(FindingCode::DeviceFault).or(find(FindingCode::ClockOff)).cloned();
+        }
+    }
+
     fn heartbeat(&self) -> Option<Heartbeat> {
         self.installation.as_ref()?.heartbeat
     }

@@ -11,8 +11,9 @@ use imbl::OrdMap;
 
 use super::health::Heartbeat;
 use super::{Registry, Scanner};
-use crate::base::codec::{Canonical, CodecError, Reader, canonical};
+use crate::base::codec::{Canonical, CodecError, Reader, put_tagged, take_tagged};
 use crate::base::detail::Detail;
+use crate::base::finding::Finding;
 use crate::base::id::{DeviceId, LaneId, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::cluster::alarm::AlarmKey;
@@ -42,11 +43,35 @@ pub(super) struct Installation {
     timing: PassTiming,
     /// When the lane was last reopened.
     pub(super) reopened_at: Option<Timestamp>,
+    /// The fault or clock error in the latest record. `None` before cluster version 7.
+    pub(super) fault: Option<Finding>,
     /// `None` until the gateway's first heartbeat.
     pub(super) heartbeat: Option<Heartbeat>,
 }
 
-canonical!(struct Installation { lane, declared_sensors, timing, reopened_at, heartbeat });
+const FAULT_TAG: u8 = 0x80;
+
+impl Canonical for Installation {
+    fn put(&self, out: &mut Vec<u8>) {
+        self.lane.put(out);
+        self.declared_sensors.put(out);
+        self.timing.put(out);
+        self.reopened_at.put(out);
+        put_tagged(FAULT_TAG, &self.fault, out);
+        self.heartbeat.put(out);
+    }
+
+    fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
+        Ok(Self {
+            lane: Canonical::take(from)?,
+            declared_sensors: Canonical::take(from)?,
+            timing: Canonical::take(from)?,
+            reopened_at: Canonical::take(from)?,
+            fault: take_tagged(FAULT_TAG, "scanner fault", from)?,
+            heartbeat: Canonical::take(from)?,
+        })
+    }
+}
 
 /// Marks that scanners have changed during the current command, so that their lanes may have to be created, moved or
 /// removed by follow-up log entries.
@@ -281,6 +306,7 @@ impl Ledger {
             declared_sensors: sensors.to_vec(),
             timing,
             reopened_at: previous.as_ref().and_then(|installation| installation.reopened_at),
+            fault: previous.as_ref().and_then(|installation| installation.fault.clone()),
             heartbeat: previous.and_then(|installation| installation.heartbeat),
         });
         self.schedule_lane_check(previous_lane);

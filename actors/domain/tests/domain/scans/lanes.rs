@@ -56,6 +56,25 @@ fn rollout(port: &mut Port, command: RolloutCommand) {
     port.external("ana", ExternalBody::Rollout(command)).unwrap();
 }
 
+/// Makes `lane` observe-only. Where that would make it a trial lane, the other lanes observe too.
+pub(crate) fn start_pilot(port: &mut Port, lane: LaneId) {
+    set_observe_only(port, lane);
+    if port.ledger.is_trial_lane(lane) {
+        for other in Vec::from_iter(port.ledger.lanes().map(|(id, _)| id)) {
+            set_observe_only(port, other);
+        }
+    }
+}
+
+/// Returns `stage`, or `Queued` where a pass beside an enforcing lane is only a trial.
+fn unless_trial(version: Version, stage: Stage) -> Stage {
+    if version >= Rule::TrialLanesSatisfyNothing.since() {
+        Stage::Queued
+    } else {
+        stage
+    }
+}
+
 pub(super) fn set_observe_only(port: &mut Port, lane: LaneId) {
     let (observe_only, reason) = (true, "trial".to_owned());
     rollout(
@@ -307,7 +326,10 @@ fn a_container_is_observed_only_if_every_lane_that_scanned_it_is_observe_only(ve
     set_observe_only(&mut port, AUTO_LANE);
     queue_for_scan(&mut port, CONTAINER);
     scan(&mut port, 1, CONTAINER, CLEAN);
-    assert_eq!(run_pipeline(&mut port, CONTAINER), Stage::Observed);
+    assert_eq!(
+        run_pipeline(&mut port, CONTAINER),
+        unless_trial(version, Stage::Observed)
+    );
 
     queue_for_scan(&mut port, OTHER_CONTAINER);
     scan_by(&mut port, "enforcing", 2, OTHER_CONTAINER);
@@ -323,7 +345,10 @@ fn a_pass_on_an_observe_only_lane_does_not_undo_a_scan_on_an_enforcing_one(versi
     set_observe_only(&mut port, SCANNING_LANE);
     queue_for_scan(&mut port, CONTAINER);
     scan(&mut port, 1, CONTAINER, CLEAN);
-    assert_eq!(port.pass(CONTAINER, SCANNING_LANE), Ok(Stage::Released));
+    match port.ledger.is_trial_lane(SCANNING_LANE) {
+        true => assert_eq!(port.pass(CONTAINER, SCANNING_LANE), Err(RefusalReason::LaneUnable)),
+        false => assert_eq!(port.pass(CONTAINER, SCANNING_LANE), Ok(Stage::Released)),
+    }
     port.assert_consistent();
 }
 
@@ -343,7 +368,10 @@ fn an_aborted_pass_on_an_enforcing_lane_does_not_fail_the_audit_of_an_observed_s
     queue_for_scan(&mut port, CONTAINER);
     abort_pass(&mut port, CONTAINER);
     scan(&mut port, 1, CONTAINER, CLEAN);
-    assert_eq!(run_pipeline(&mut port, CONTAINER), Stage::Observed);
+    assert_eq!(
+        run_pipeline(&mut port, CONTAINER),
+        unless_trial(version, Stage::Observed)
+    );
     port.assert_consistent();
 }
 
@@ -381,7 +409,7 @@ fn canary_skips_containers_that_share_an_image(version: Version) {
 #[apply(from_v6!)]
 fn a_suspicious_scan_stops_its_container_on_an_observe_only_lane_too(version: Version) {
     let mut port = port(version, None);
-    set_observe_only(&mut port, AUTO_LANE);
+    start_pilot(&mut port, AUTO_LANE);
     queue_for_scan(&mut port, CONTAINER);
     scan(&mut port, 1, CONTAINER, CONTRABAND);
     assert_eq!(run_pipeline(&mut port, CONTAINER), Stage::Held);
@@ -581,5 +609,35 @@ fn candidate_algorithm_evidence_is_added_to_scan_and_manifest_evidence(version: 
         let sources = rescored.evidence_at(&rescored.evidence_set());
         let sources = Vec::from_iter(sources.into_iter().map(|evidence| evidence.modality));
         assert_eq!(sources, [Modality::Manifest, Modality::Radiography, algorithm]);
+    }
+}
+
+#[test]
+fn faulty_records_raise_one_alarm_until_a_sound_record_arrives() {
+    use portcullis_domain::{alarm::AlarmKey, codec, finding};
+
+    let deadlines = Deadlines {
+        manifest_ms: u64::MAX,
+        storage_ms: u64::MAX,
+    };
+    for code in [FindingCode::DeviceFault, FindingCode::ClockOff] {
+        let mut port = port(Version::V7, None);
+        let key = AlarmKey::Scanner("north-1".parse().unwrap());
+        for (seed, is_faulty, change_count) in [(1, true, 1), (2, true, 0), (3, false, 1)] {
+            let mut scan = scan_record(&port, seed, "MSKU1234565");
+            scan.findings
+                .extend(is_faulty.then(|| finding::Finding::new(code, "device", seed.to_string())));
+            submit(&mut port, &scan, CLEAN);
+            let changes = alarm_changes(&port.ledger, deadlines, port.ledger.now());
+            assert_eq!(changes.len(), change_count, "{changes:?}");
+            for change in changes {
+                port.cluster(change).unwrap();
+            }
+            let alarm = port.ledger.alarms().get(&key);
+            assert_eq!(alarm.is_some_and(|alarm| alarm.returned_at.is_none()), is_faulty);
+            let restored: portcullis_domain::ledger::Ledger =
+                codec::from_bytes(&codec::to_bytes(&port.ledger)).unwrap();
+            assert!(restored.scanners().eq(port.ledger.scanners()));
+        }
     }
 }

@@ -15,6 +15,9 @@ pub(super) struct Lines {
     partial_line: Vec<u8>,
     completed_lines: u64,
     follows_cr: bool,
+    has_text: bool,
+    /// Whether zeros have followed text since the last emitted line.
+    has_gap: bool,
 }
 
 impl Lines {
@@ -25,11 +28,14 @@ impl Lines {
             partial_line: Vec::new(),
             completed_lines: 0,
             follows_cr: false,
+            has_text: false,
+            has_gap: false,
         }
     }
 
-    /// Calls `emit` with the number and text of each line that these bytes complete.
-    pub(super) fn push(&mut self, bytes: &[u8], mut emit: impl FnMut(u64, &str)) {
+    /// Calls `emit` with the number and text of each line that these bytes complete, and whether data before or
+    /// in that line was replaced by zeros.
+    pub(super) fn push(&mut self, bytes: &[u8], mut emit: impl FnMut(u64, &str, bool)) {
         for &byte in bytes {
             self.partial_line.push(byte);
             let code_unit = match (self.form, self.partial_line.as_chunks::<2>()) {
@@ -49,7 +55,7 @@ impl Lines {
     }
 
     /// Emits the buffered line, even if it is incomplete.
-    pub(super) fn flush(&mut self, mut emit: impl FnMut(u64, &str)) {
+    pub(super) fn flush(&mut self, mut emit: impl FnMut(u64, &str, bool)) {
         let encoding = match self.form {
             UnicodeForm::Utf16Little => UTF_16LE,
             UnicodeForm::Utf16Big => UTF_16BE,
@@ -57,10 +63,18 @@ impl Lines {
             UnicodeForm::Utf8 => self.fallback_encoding,
         };
         let (text, _) = encoding.decode_without_bom_handling(&self.partial_line);
+        // Zeros at the start of a file are left by log rotation, and replace nothing.
+        let content = if self.has_text {
+            &text
+        } else {
+            text.trim_start_matches('\0')
+        };
+        self.has_gap |= content.contains("\0\0\0\0");
         // A power cut leaves zeros, and DOS programs end a file with Ctrl-Z.
         let text = text.trim_matches(['\r', '\n', '\u{feff}', '\0', '\u{1a}']);
         if !text.trim().is_empty() {
-            emit(self.completed_lines + 1, text);
+            self.has_text = true;
+            emit(self.completed_lines + 1, text, std::mem::take(&mut self.has_gap));
         }
         self.partial_line.clear();
     }

@@ -49,6 +49,8 @@ pub struct LogRecord {
     original: String,
     /// The detector counts of a portal pass, or `None` for a CSV row.
     counts: Option<PassCounts>,
+    /// Whether the row's vehicle mass is unreadable.
+    has_partial_weighing: bool,
 }
 
 impl LogReader {
@@ -57,22 +59,50 @@ impl LogReader {
     pub fn recognise(head: &[u8], file_name: &str, mapping: Option<&Mapping>) -> Option<Self> {
         let lines = Lines::new(head, mapping.and_then(Mapping::legacy_encoding));
         let (mut probe, mut texts) = (lines.clone(), Vec::new());
-        probe.push(&head[..head.len().min(LOG_HEAD_BYTES)], |_, text| {
+        probe.push(&head[..head.len().min(LOG_HEAD_BYTES)], |_, text, _| {
             texts.push(text.to_owned())
         });
-        probe.flush(|_, text| texts.push(text.to_owned()));
+        probe.flush(|_, text, _| texts.push(text.to_owned()));
         let format = if texts.iter().any(|text| portal::is_measurement(text)) {
-            let clock = Clock::new(file_name, mapping.and_then(Mapping::zone));
-            Format::Portal(Box::new(PortalLog::new(clock)))
+            Format::portal(file_name, mapping)
         } else {
             Format::Csv(Box::new(CsvLog::recognise(&texts, mapping?)?))
         };
         Some(Self { lines, format })
     }
 
+    /// Returns a reader of the same format, for a log that was truncated or replaced and now starts with `head`.
+    #[must_use]
+    pub fn restarted(&self, head: &[u8], file_name: &str, mapping: Option<&Mapping>) -> Self {
+        Self {
+            lines: Lines::new(head, mapping.and_then(Mapping::legacy_encoding)),
+            format: match &self.format {
+                Format::Portal(_) => Format::portal(file_name, mapping),
+                Format::Csv(rows) => Format::Csv(Box::new(rows.restarted())),
+            },
+        }
+    }
+
+    /// Returns whether this is a table, whose records can be taken at any time.
+    pub fn is_table(&self) -> bool {
+        matches!(self.format, Format::Csv(_))
+    }
+
+    /// Returns whether a portal's latest lines are unreadable. A table reports each such row as a record instead.
+    pub fn is_unreadable(&self) -> bool {
+        matches!(&self.format, Format::Portal(log) if log.is_unreadable())
+    }
+
+    /// Returns the time of a portal's latest line, in milliseconds since 1970.
+    pub fn latest_line_ms(&self, modified_ms: u64) -> Option<u64> {
+        let Format::Portal(log) = &self.format else { return None };
+        log.clock.resolve(log.clock.latest?, modified_ms)
+    }
+
     /// Consumes the next chunk of the file. A chunk may end at any byte.
     pub fn push(&mut self, bytes: &[u8]) {
-        self.lines.push(bytes, |number, text| self.format.push(number, text));
+        self.lines
+            .push(bytes, |number, text, has_gap| self.format.push(number, text, has_gap));
     }
 
     /// Removes and returns the finished records. Call this only after pushing everything that the file contains so far,
@@ -88,7 +118,9 @@ impl LogReader {
     /// without an end marker, or a row without a line break.
     pub fn unfinished_records(&self, modified_ms: u64) -> Vec<LogRecord> {
         let mut ended = self.clone();
-        ended.lines.flush(|number, text| ended.format.push(number, text));
+        ended
+            .lines
+            .flush(|number, text, has_gap| ended.format.push(number, text, has_gap));
         match &mut ended.format {
             Format::Portal(log) => log.close_incomplete_pass(),
             Format::Csv(rows) => rows.flush_partial_row(),
@@ -103,15 +135,25 @@ impl LogReader {
 }
 
 impl Format {
-    fn push(&mut self, line_number: u64, text: &str) {
+    fn portal(file_name: &str, mapping: Option<&Mapping>) -> Self {
+        let clock = Clock::new(file_name, mapping.and_then(Mapping::zone));
+        Self::Portal(Box::new(PortalLog::new(clock)))
+    }
+
+    fn push(&mut self, line_number: u64, text: &str, has_gap: bool) {
         match self {
-            Self::Portal(log) => log.push(line_number, text),
+            Self::Portal(log) => log.push(line_number, text, has_gap),
             Self::Csv(rows) => rows.push(line_number, text),
         }
     }
 }
 
 impl LogRecord {
+    /// Returns whether this is a pass through a portal.
+    pub fn is_pass(&self) -> bool {
+        self.counts.is_some()
+    }
+
     /// Returns the files to store in addition to [`Record::measurements`]: the original lines and, for a pass, their
     /// conversion to N42.
     pub fn files(&self) -> Vec<GeneratedFile> {
@@ -140,7 +182,15 @@ impl LogRecord {
         self.record.id.put(&mut bytes);
         self.original.put(&mut bytes);
         self.record.problems.put(&mut bytes);
-        bytes.extend(self.record.measurements.iter().flat_map(|file| &file.content));
+        // Journals of release 0.6.0 know such a row without a weighing, and an upgrade must not submit it again.
+        let is_hashed = |file: &&GeneratedFile| !self.has_partial_weighing || file.kind != FileKind::Weighing;
+        bytes.extend(
+            self.record
+                .measurements
+                .iter()
+                .filter(is_hashed)
+                .flat_map(|file| &file.content),
+        );
         Digest::of(&bytes)
     }
 }

@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use jiff::Timestamp;
 use portcullis_domain::id::Digest;
 
-const SAMPLE_MS: u64 = 200;
+pub(super) const SAMPLE_MS: u64 = 200;
 /// A line of neutron counts in the portal's log covers one second, which is this many gamma samples. Its counts are
 /// spread over those samples, because the interpreter expects gamma and neutron counts in each sample.
 const SAMPLES_PER_NEUTRON_LINE: u32 = 5;

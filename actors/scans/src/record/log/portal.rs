@@ -4,8 +4,12 @@
 
 use std::collections::BTreeSet;
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
+use portcullis_domain::scan::TimeSpan;
+
 use super::clock::{Clock, LineTime, RawTime};
-use super::n42::{Counts, PassCounts};
+use super::n42::{Counts, PassCounts, SAMPLE_MS};
 use super::{LogRecord, record_id};
 use crate::record::Record;
 
@@ -29,6 +33,14 @@ const SAMPLE_GAP_MAX_MS: i64 = 5_000;
 /// A pass is split after a minute of samples. This bounds the alarm delay when a truck stops inside the portal.
 const PASS_SAMPLES_MAX: usize = 360;
 const PASS_BYTES_MAX: usize = 512 << 10;
+/// A pass may last this much longer than its gamma samples, because lines are stamped on arrival.
+const UNSAMPLED_MAX_MS: u64 = 2_000;
+/// The gamma background is stuck after this many equal lines, which take five minutes.
+const STUCK_BACKGROUND_LINES: u64 = 60;
+/// Working neutron detectors expect this many counts before their silence counts as a fault.
+const SILENT_NEUTRON_COUNTS: u64 = 20;
+/// A log is unreadable after this many lines without a measurement. Recorded files have fewer than 20 in a row.
+const UNREAD_LINES_MAX: u64 = 40;
 
 #[derive(Debug, Clone)]
 pub(super) struct PortalLog {
@@ -37,6 +49,13 @@ pub(super) struct PortalLog {
     neutron_background: Option<Background>,
     open_pass: Option<Pass>,
     finished: Vec<Pass>,
+    /// The latest total neutron background above zero, in counts/s.
+    usual_neutron_rate: u64,
+    lines_since_measurement: u64,
+    /// Whether the log has a gap that no pass reports yet.
+    has_gap: bool,
+    /// Whether a pass broke off, and no background has shown since that its vehicle has left.
+    is_interrupted: bool,
 }
 
 #[derive(Debug, Clone)]
@@ -44,6 +63,8 @@ struct Background {
     text: String,
     rates: Counts,
     fault: Option<&'static str>,
+    /// The number of consecutive lines with these rates.
+    line_count: u64,
 }
 
 #[derive(Debug, Clone)]
@@ -52,11 +73,14 @@ struct Pass {
     line: u64,
     start: Option<LineTime>,
     latest_sample: Option<LineTime>,
+    /// When the vehicle entered, if this continues a pass that was split.
+    entered: Option<LineTime>,
     /// The pass's lines as written in the file, preceded by the latest background lines.
     original: String,
     counts: PassCounts,
     alarms: BTreeSet<&'static str>,
-    faults: Vec<&'static str>,
+    failures: Vec<&'static str>,
+    faults: BTreeSet<Detail>,
     problems: BTreeSet<&'static str>,
 }
 
@@ -116,11 +140,25 @@ impl PortalLog {
             neutron_background: None,
             open_pass: None,
             finished: Vec::new(),
+            usual_neutron_rate: 0,
+            lines_since_measurement: 0,
+            has_gap: false,
+            is_interrupted: false,
         }
     }
 
-    pub(super) fn push(&mut self, line_number: u64, text: &str) {
+    pub(super) fn is_unreadable(&self) -> bool {
+        self.lines_since_measurement > self.clock.latest.map_or(0, |_| UNREAD_LINES_MAX)
+    }
+
+    pub(super) fn push(&mut self, line_number: u64, text: &str, has_gap: bool) {
         let line = Line::parse(text);
+        self.has_gap |= has_gap || self.lines_since_measurement > UNREAD_LINES_MAX;
+        self.lines_since_measurement = if line.is_measurement() {
+            0
+        } else {
+            self.lines_since_measurement + 1
+        };
         // If a crash cut an alarm line short, the next line was appended directly to it. The alarm belongs to the open
         // pass, but the timestamp is that of the appended line, so it must not advance the clock.
         let may_be_truncated = self.open_pass.is_some() && ALARMS.iter().any(|(tag, _)| line.tag.starts_with(tag));
@@ -131,6 +169,7 @@ impl PortalLog {
             self.clock.advance(time);
         }
         let (now, is_sample) = (self.clock.latest, SAMPLE_TAGS.contains(&line.tag));
+        let mut entered = None;
         if let Some(pass) = &self.open_pass {
             let gap_ms = now
                 .zip(pass.latest_sample)
@@ -138,15 +177,28 @@ impl PortalLog {
             if gap_ms.abs() > SAMPLE_GAP_MAX_MS || pass.original.len() > PASS_BYTES_MAX {
                 self.close_incomplete_pass();
             } else if is_sample && pass.counts.sample_count() >= PASS_SAMPLES_MAX {
+                entered = pass.entered.or(pass.start);
                 self.close_pass();
             }
         }
         if self.open_pass.is_none() && (is_sample || line.alarm.is_some()) {
-            self.open_pass = Some(self.start_pass(line_number, text));
+            self.open_pass = Some(Pass {
+                entered,
+                ..self.start_pass(line_number, text)
+            });
         }
         if let Some(pass) = &mut self.open_pass {
             pass.original.extend([text, "\n"]);
             pass.alarms.extend(line.alarm);
+            if std::mem::take(&mut self.has_gap) {
+                pass.faults.insert(detail!("portal-log-gap"));
+            }
+            if std::mem::take(&mut self.is_interrupted) {
+                pass.faults.insert(detail!("portal-pass-incomplete"));
+            }
+            if FAULTS.iter().any(|(tag, _)| *tag == line.tag) {
+                pass.faults.insert(detail!("portal-reports-fault"));
+            }
             pass.start = pass.start.or(now);
             if is_sample {
                 pass.add_sample(&line);
@@ -172,11 +224,17 @@ impl PortalLog {
             .into_iter()
             .find(|(tag, _)| *tag == line.tag)
             .map(|(_, fault)| fault);
+        let repeated = latest.as_ref().filter(|previous| previous.rates == rates);
         *latest = Some(Background {
             text: text.to_owned(),
             rates,
             fault,
+            line_count: 1 + repeated.map_or(0, |previous| previous.line_count),
         });
+        self.is_interrupted = false;
+        if line.tag == "NB" && rates != Counts::default() {
+            self.usual_neutron_rate = rates.into_iter().map(u64::from).sum();
+        }
     }
 
     fn start_pass(&self, line_number: u64, text: &str) -> Pass {
@@ -189,6 +247,7 @@ impl PortalLog {
             line: line_number,
             start: None,
             latest_sample: None,
+            entered: None,
             original,
             counts: PassCounts {
                 gamma_background: self.gamma_background.as_ref().map(|background| background.rates),
@@ -196,7 +255,13 @@ impl PortalLog {
                 ..PassCounts::default()
             },
             alarms: BTreeSet::new(),
-            faults: backgrounds().filter_map(|background| background.fault).collect(),
+            failures: backgrounds().filter_map(|background| background.fault).collect(),
+            faults: self
+                .gamma_background
+                .iter()
+                .filter(|background| background.line_count >= STUCK_BACKGROUND_LINES)
+                .map(|_| detail!("portal-background-stuck"))
+                .collect(),
             problems: BTreeSet::new(),
         }
     }
@@ -205,8 +270,13 @@ impl PortalLog {
         // The neutron counts for a pass's last second may arrive after its end marker. They do not form a new pass.
         let is_stray =
             |pass: &Pass| pass.counts.gamma.is_empty() && pass.counts.neutron.len() == 1 && pass.alarms.is_empty();
-        self.finished
-            .extend(self.open_pass.take().filter(|pass| !is_stray(pass)));
+        match self.open_pass.take().filter(|pass| !is_stray(pass)) {
+            Some(mut pass) => {
+                pass.check_samples(self.usual_neutron_rate);
+                self.finished.push(pass);
+            }
+            None => self.is_interrupted = false,
+        }
     }
 
     /// Closes the open pass and records that its end marker is missing.
@@ -214,6 +284,7 @@ impl PortalLog {
         if let Some(pass) = &mut self.open_pass {
             pass.problems
                 .insert("the pass has no end (GX), so it may cover only part of the truck; check the portal's link");
+            self.is_interrupted = true;
         }
         self.close_pass();
     }
@@ -226,10 +297,15 @@ impl PortalLog {
                     .insert("the pass has no plausible time; check the portal's clock");
             }
             let record = Record {
+                span: TimeSpan {
+                    before_ms: ms_between(pass.entered, pass.start),
+                    after_ms: ms_between(pass.start, pass.latest_sample),
+                },
                 id: Some(pass.id),
                 captured_at_ms,
                 alarms: pass.alarms.into_iter().map(str::to_owned).collect(),
-                failures: pass.faults.into_iter().map(str::to_owned).collect(),
+                faults: pass.faults.into_iter().collect(),
+                failures: pass.failures.into_iter().map(str::to_owned).collect(),
                 problems: pass.problems.into_iter().map(str::to_owned).collect(),
                 ..Record::default()
             };
@@ -238,13 +314,34 @@ impl PortalLog {
                 record,
                 original: pass.original,
                 counts: Some(pass.counts),
+                has_partial_weighing: false,
             }
         };
         std::mem::take(&mut self.finished).into_iter().map(to_record).collect()
     }
 }
 
+fn ms_between(from: Option<LineTime>, until: Option<LineTime>) -> u32 {
+    from.zip(until)
+        .and_then(|(from, until)| until.ms_since(from).try_into().ok())
+        .unwrap_or(0)
+}
+
 impl Pass {
+    fn check_samples(&mut self, usual_neutron_rate: u64) {
+        let sampled_ms = self.counts.gamma.len() as u64 * SAMPLE_MS;
+        if !self.problems.is_empty()
+            || u64::from(ms_between(self.start, self.latest_sample)) > sampled_ms + UNSAMPLED_MAX_MS
+        {
+            self.faults.insert(detail!("portal-pass-incomplete"));
+        }
+        if usual_neutron_rate * sampled_ms / 1000 >= SILENT_NEUTRON_COUNTS
+            && self.counts.neutron.iter().all(|counts| *counts == Counts::default())
+        {
+            self.faults.insert(detail!("portal-neutrons-stopped"));
+        }
+    }
+
     fn add_sample(&mut self, line: &Line<'_>) {
         match line.counts {
             Some(counts) if line.tag.starts_with('G') => self.counts.gamma.push(counts),

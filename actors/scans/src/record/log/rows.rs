@@ -12,6 +12,23 @@ use crate::record::{Mapping, Record, container_numbers_in};
 const SEPARATORS: [char; 4] = [',', ';', '\t', '|'];
 /// A row that reaches this length with an unclosed quote is reported as malformed.
 const PARTIAL_ROW_BYTES_MAX: usize = 4096;
+/// Words that label a row of sums, in lower case.
+const TOTAL_WORDS: [&str; 14] = [
+    "total",
+    "totals",
+    "subtotal",
+    "totaux",
+    "totale",
+    "totales",
+    "totaal",
+    "sum",
+    "summe",
+    "suma",
+    "gesamt",
+    "toplam",
+    "итого",
+    "合计",
+];
 
 #[derive(Debug, Clone)]
 pub(super) struct CsvLog {
@@ -47,6 +64,16 @@ fn split(text: &str, separator: char) -> Option<Vec<String>> {
         }
     }
     (!is_quoted).then_some(cells)
+}
+
+fn has_total_label(cells: &[String]) -> bool {
+    let label = cells.iter().find(|cell| !cell.is_empty());
+    label.is_some_and(|label| {
+        label
+            .to_lowercase()
+            .split(|c: char| !c.is_alphanumeric())
+            .any(|word| TOTAL_WORDS.contains(&word))
+    })
 }
 
 impl Header {
@@ -122,6 +149,16 @@ impl CsvLog {
         })
     }
 
+    /// Returns a reader for a file that continues this table without repeating its header.
+    pub(super) fn restarted(&self) -> Self {
+        Self {
+            partial_row: None,
+            previous: (String::new(), 0),
+            finished: Vec::new(),
+            ..self.clone()
+        }
+    }
+
     pub(super) fn push(&mut self, line_number: u64, text: &str) {
         // A device that restarts may write its header again, even with other columns.
         if let Some(header) = Header::find(text, &self.mapping) {
@@ -159,6 +196,14 @@ impl CsvLog {
             return;
         };
         let row = header.row(cells);
+        let time = row.as_ref().ok().and_then(|row| mapping.time_text(row));
+        if cells.is_some_and(has_total_label)
+            && time.is_none_or(|time| mapping.parse_time(&time).is_err())
+            && container_numbers_in(text).is_empty()
+        {
+            return;
+        }
+        let has_partial_weighing = row.as_ref().is_ok_and(|row| mapping.has_unreadable_vehicle_mass(row));
         // Identify a row by the device's own id (its ticket number) if possible, so that a corrected row updates the
         // same record. Include the time, because devices reuse ticket numbers.
         let ticket = row.as_ref().ok().and_then(|row| {
@@ -198,6 +243,7 @@ impl CsvLog {
             record,
             original: format!("{}\n{text}\n", header.text),
             counts: None,
+            has_partial_weighing,
         });
     }
 

@@ -181,6 +181,10 @@ fn a_pass_that_never_ends_is_delivered_in_parts() {
     let parts = reader.take_records(unix_ms(NOON));
     assert!(parts.len() == 2 && parts.iter().all(|part| part.record.alarms.len() == 1));
     assert!(reader.assumes_utc());
+    assert_eq!(
+        (parts[1].record.span.before_ms, parts[1].record.span.after_ms),
+        (72_000, 71_000)
+    );
 }
 
 #[test]
@@ -274,6 +278,58 @@ fn camera_records_normalise_identically_from_csv_xml_and_json() {
         r#"{{"reads": [{{"at": "{NOON}"}}, {{"at": "2026-03-01T13:00Z"}}]}}"#
     ));
     assert!(measurement_or_problems(&list).contains("several times"));
+}
+
+#[test]
+fn time_without_seconds_stands_for_its_minute() {
+    for (time, format, after_ms) in [
+        ("2026-03-01 12:00", "", 60_000),
+        ("2026-03-01T12:00+01:00", "", 60_000),
+        ("2026-03-01 12:00:00", "", 0),
+        ("12:00 PM 03/01/26", "time_format = '%I:%M %p %m/%d/%y'", 60_000),
+        ("01.03.26 12:00:00", "time_format = '%d.%m.%y %T'", 0),
+        ("1772366400", "time_format = '%s'", 0),
+    ] {
+        let rows = read(
+            format!("time;box;Größe (kg)\n{time};;30000\n"),
+            &format!("{WEIGHBRIDGE_MAPPING}{format}"),
+        );
+        assert_eq!(
+            (rows[0].record.span.after_ms, rows[0].record.problems.len()),
+            (after_ms, 0),
+            "{time}"
+        );
+    }
+}
+
+#[test]
+fn unreadable_vehicle_mass_keeps_the_gross_mass_and_totals_are_skipped() {
+    let text = format!(
+        "firm;time;box;Größe (kg);tare\nTotal SA;{NOON};;39900;14000 kg KEYED\nTOTAL;;;39900;14000\n;Grand total:;;39900\n"
+    );
+    let mut rows = read(text, &format!("{WEIGHBRIDGE_MAPPING}vehicle_mass = 'tare'"));
+    assert_eq!(rows.len(), 1);
+    assert_eq!(measurement_or_problems(&rows[0].record), r#"{"gross_kg":39900}"#);
+    assert!(rows[0].record.problems[0].starts_with("the vehicle mass is not a number"));
+    let digest = rows[0].digest();
+    rows[0].record.measurements.clear();
+    assert_eq!(rows[0].digest(), digest);
+}
+
+#[test]
+fn number_in_several_fields_is_one_container() {
+    for (cells, expected) in [
+        ("TSTU,5600011,,", "TSTU5600011"),
+        ("TST,U,560001,1", "TSTU5600011"),
+        ("TSTU,5600011,TSTU,56000?7", "TSTU5600011 TSTU56000?7"),
+        ("TSTU5600011,TSTU5600011,NOREAD,", "TSTU5600011 NOREAD"),
+    ] {
+        let rows = read(
+            format!("at,a,b,c,d\n{NOON},{cells}\n"),
+            "camera = true\ntime = 'at'\ncontainers = ['a', 'b', 'c', 'd']",
+        );
+        assert_eq!(rows[0].record.containers.join(" "), expected);
+    }
 }
 
 proptest! {

@@ -438,6 +438,19 @@ fn rejects_images_over_decode_budget() {
 }
 
 #[test]
+fn binning_keeps_the_findings_about_the_original() {
+    let mut image = image::RgbImage::from_pixel(100, 100, image::Rgb([200; 3]));
+    image.put_pixel(50, 50, image::Rgb([255, 0, 0]));
+    let mut file = std::io::Cursor::new(Vec::new());
+    image.write_to(&mut file, image::ImageFormat::Tiff).unwrap();
+    let (_, gzipped) = shrink_image(file.get_ref(), usize::MAX).unwrap();
+    assert_eq!(super::findings_lost_by_shrinking(file.get_ref(), &gzipped), []);
+    let (suffix, binned) = shrink_image(&gzipped, usize::MAX).unwrap();
+    let lost = super::findings_lost_by_shrinking(&gzipped, &binned);
+    assert_eq!((suffix, lost[0].code.as_str()), (".binned.png", "VALUE_UNREADABLE"));
+}
+
+#[test]
 fn binning_preserves_analysed_pixels_and_rejects_damaged_input() {
     let (mut file, mut rng) = (
         Picture::sample("hidden").resized(101, 4_101).tiff(2, false, 4),

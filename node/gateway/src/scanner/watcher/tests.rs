@@ -1,3 +1,4 @@
+mod device_health;
 mod file_servers;
 
 use std::fs;
@@ -174,15 +175,6 @@ fn partial_alarm_survives_file_removal_until_pass_completes() {
     fixture.append("b.txt", end);
     assert_eq!(Some(fixture.deliver().remove(0).record_id), queued.record.id);
     assert!(fixture.poll().is_empty());
-}
-
-#[test]
-fn reports_missing_time_zone_for_growing_log() {
-    let mut fixture = Fixture::new("", 0);
-    fixture.append("20200301.txt", portal_pass(1, "GS"));
-    fixture.deliver();
-    fixture.append("20200301.txt", portal_pass(2, "GS"));
-    assert!(fixture.deliver()[0].problems[0].contains("set time_zone"));
 }
 
 #[test]

@@ -8,7 +8,7 @@ use portcullis_domain::evidence::ReadingRange;
 use portcullis_domain::id::Digest;
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::ledger::Ledger;
-use portcullis_domain::scan::{Analysis, FINDINGS_MAX, ImageSetup, Scan, sensor_device};
+use portcullis_domain::scan::{Analysis, FINDINGS_MAX, FileKind, ImageSetup, Scan, sensor_device};
 use portcullis_domain::version::Rule;
 use portcullis_scans::originals::{Originals, ScanSubject, SensorResult};
 use portcullis_wire::status;
@@ -19,12 +19,14 @@ use super::stored::{OriginalFile, ReadingOrigin, copy_files};
 
 /// Decodes the files that the detectors read.
 pub(super) fn decode_originals(files: &[OriginalFile], setup: ImageSetup) -> Originals {
-    let files = Vec::from_iter(
-        files
-            .iter()
-            .map(|(position, kind, content)| (*position, *kind, &content[..])),
-    );
-    block_in_place(|| Originals::read(&files, setup))
+    block_in_place(|| Originals::read(&borrow_files(files), setup))
+}
+
+pub(super) fn borrow_files(files: &[OriginalFile]) -> Vec<(usize, FileKind, &[u8])> {
+    files
+        .iter()
+        .map(|(position, kind, content)| (*position, *kind, &content[..]))
+        .collect()
 }
 
 /// Updates a scan from its decoded files: adds their fingerprint, findings about defects, and any second container that
@@ -107,6 +109,7 @@ impl Scans {
             {
                 measured = combined;
             }
+            measured.apply_device_fault(scan);
             let SensorResult { mut evidence, readings } = measured;
             let device = sensor_device(scanner, evidence.modality);
             let origin = ReadingOrigin {

@@ -15,10 +15,11 @@ use portcullis_domain::id::{Digest, InspectionNo, RequestId, Timestamp};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::ledger::{Ledger, ScanTarget, Scope};
 use portcullis_domain::outcome::{Applied, RefusalReason};
-use portcullis_domain::scan::{FileKind, Origin, Scan, ScanFile, ScannerSpec, placeholder_number};
+use portcullis_domain::scan::{FileKind, Scan, ScanFile, ScannerSpec, placeholder_number};
 use portcullis_domain::version::Rule;
 use portcullis_personal::Record;
 use portcullis_proto::v1 as pb;
+use portcullis_scans::health::inspect_files;
 use portcullis_scans::originals::Originals;
 use portcullis_wire::context::Context;
 use portcullis_wire::scan::{ScanSalts, SignedRecord, Submission, decode_record, encode_record_part};
@@ -27,7 +28,7 @@ use tokio::time::{Instant, timeout_at};
 use tonic::{Code, Status};
 use tonic_types::StatusExt as _;
 
-use super::analysis::{decode_originals, update_from_originals};
+use super::analysis::{borrow_files, decode_originals, update_from_originals};
 use super::ids::{container_numbers, is_known};
 use super::repair::may_have_former_id;
 use super::stored::{OriginalFile, copy_files};
@@ -119,7 +120,8 @@ impl Scans {
             }
         };
         let mut container_ids = container_numbers(&submission, salts);
-        let (mut scan, personal) = self.build_scan(&submission, salts, signed, &request.signature);
+        let (mut scan, personal) = self.build_scan(&ledger, &submission, salts, signed, &request.signature);
+        block_in_place(|| inspect_files(&mut scan, &borrow_files(&files), &ledger));
         scan.containers = container_ids.len() as u8;
         if submitter == Submitter::Clerk {
             scan.set_uploader(context.principal.as_str());
@@ -213,6 +215,7 @@ impl Scans {
     /// data store.
     fn build_scan(
         &self,
+        ledger: &Ledger,
         submission: &Submission,
         salts: ScanSalts,
         signed: bool,
@@ -251,26 +254,12 @@ impl Scans {
         };
         let record = add_personal_record(Kind::Photo, rand::random(), &signed_record.into_bytes());
 
-        let id = salts.logged_id(submission.id);
+        let port_time = |unix_ms| to_port_time(self.core.port_time.rate, unix_ms);
         let scan = Scan {
-            id,
-            revision: salts.logged_revision(submission.revision()),
-            origin: Origin::Scanner {
-                id: submission.scanner.clone(),
-                signed,
-            },
-            clues: Default::default(),
-            limited_to: None,
-            captured_at: to_port_time(self.core.port_time.rate, submission.captured_at_ms),
-            named: placeholder_number(id, 0),
-            position: 0,
-            containers: 1,
-            setup: submission.setup,
-            fingerprint: None,
             files,
             record: Some(record),
             names,
-            findings: submission.all_findings(&[]),
+            ..submission.to_scan(salts, signed, ledger, port_time)
         };
         (scan, personal)
     }
@@ -325,7 +314,12 @@ fn check_signature(spec: &ScannerSpec, submission: &Submission, signature: &[u8]
             .then_some(false)
             .ok_or_else(|| invalid(InvalidField::new("signature", detail)));
     };
-    let verify = |key: VerifyingKey| key.verify_strict(&submission.signed_bytes(), &Signature::from_slice(signature)?);
+    let verify = |key: VerifyingKey| {
+        if let Some(message) = submission.signed_observations() {
+            key.verify_strict(&message, &Signature::from_slice(&submission.observations.signature)?)?;
+        }
+        key.verify_strict(&submission.signed_bytes(), &Signature::from_slice(signature)?)
+    };
     VerifyingKey::from_bytes(key)
         .and_then(verify)
         .map(|()| true)

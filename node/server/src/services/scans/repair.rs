@@ -189,7 +189,8 @@ impl Scans {
         };
         let mut blobs = Vec::new();
         block_in_place(|| {
-            for (measured, derivation) in originals.measure_each_file(&subject).into_iter().flatten() {
+            for (mut measured, derivation) in originals.measure_each_file(&subject).into_iter().flatten() {
+                measured.apply_device_fault(scan);
                 let device = sensor_device(scanner, measured.evidence.modality);
                 // From cluster version 6, a recipe for recomputing the readings can be stored instead of the readings.
                 let derivation = derivation.filter(|_| ledger.is_rule_active(Rule::ScannersBelongToLanes));
@@ -233,7 +234,8 @@ fn covers_submission(logged: &Scan, submitted: &Scan) -> bool {
     let is_logged = |finding: &Finding| finding.code == FindingCode::ScanUploaded || logged.findings.contains(finding);
     let sizes = |scan: &Scan| BTreeSet::from_iter(scan.files.iter().map(|file| file.size));
     !logged.findings.iter().any(reports_lost_files)
-        && submitted.findings.iter().all(is_logged)
+        // The findings of one revision differ with the cluster version and the gateway's observations.
+&& (logged.revision == submitted.revision || submitted.findings.iter().all(is_logged))
         && sizes(submitted).is_subset(&sizes(logged))
 }
 

@@ -113,5 +113,9 @@ fn build_record(request: &pb::UploadScanRequest, time_zone: &str) -> Result<pb::
     // A record with an existing id would count as a revision of that record. Deriving the id from the whole content
     // prevents an upload from revising another record.
     submitted.record_id = format!("upload/{}", Digest::of(&submitted.encode_to_vec()));
+    submitted.observations = Some(pb::ScanObservations {
+        after_ms: record.span.after_ms,
+        ..Default::default()
+    });
     Ok(submitted)
 }

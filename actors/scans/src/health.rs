@@ -1,0 +1,243 @@
+//! Reads what a record's files say about their device and vehicle: a portal's own alarms and faults, implausible counts,
+//! the duration of a pass, and the weighed payload.
+
+use std::collections::BTreeMap;
+
+use portcullis_detectors::n42::{
+    self, DetectorKind, DetectorSample, RadiationRecord, Sample, SampleClass, SpectrumRetention,
+};
+use portcullis_detectors::weighbridge::ASSUMED_VEHICLE_KG;
+use portcullis_domain::detail::Detail;
+use portcullis_domain::evidence::{DetectionCapability, EVIDENCE_FINDINGS_MAX, Modality, SampleFinding, Weights};
+use portcullis_domain::finding::{Finding, FindingCode};
+use portcullis_domain::id::SampleNo;
+use portcullis_domain::ledger::Ledger;
+use portcullis_domain::reading::{DetectorMaterial, ReadingContent, SourceDocument};
+use portcullis_domain::scan::{FINDINGS_MAX, FileKind, PassTiming, Scan};
+use portcullis_domain::version::Rule;
+use portcullis_domain::{detail, mutant};
+
+use crate::device_file::{self, DeviceFile};
+use crate::subject::SensorResult;
+
+/// The plausible background of a portal's best plastic panel, in counts/s. Recorded panels have about 400.
+const PANEL_BACKGROUND_RATES: std::ops::RangeInclusive<f64> = 50.0..=20_000.0;
+/// A detector is stuck after this many equal samples of at least [`SIGNIFICANT_COUNTS`]. Poisson counts do that with a
+/// probability below 1e-11.
+const STUCK_SAMPLES: usize = 12;
+const SIGNIFICANT_COUNTS: u64 = 20;
+/// No truck shields a detector down to this share of its background. Recorded trucks leave about 0.8.
+const SHADOW_SHARE_MIN: f64 = 0.2;
+
+/// The time that a pass in an N42 file covers.
+#[derive(Debug, Clone, Copy)]
+pub struct PassTime {
+    /// Milliseconds since 1970, or `None` if the file has no start time with a time zone.
+    pub start_ms: Option<u64>,
+    /// The duration, capped at [`PassTiming::MAX_MS`].
+    pub duration_ms: u32,
+}
+
+impl PassTime {
+    /// Returns `None` unless `bytes` is an N42 record.
+    pub fn read(bytes: &[u8]) -> Option<Self> {
+        read_counts(bytes).as_ref().map(Self::of)
+    }
+
+    fn of(record: &RadiationRecord) -> Self {
+        // Samples with the same start time, or without one, are consecutive.
+        let mut lengths_us = BTreeMap::<_, u64>::new();
+        for sample in pass_samples(record) {
+            let longest = sample
+                .detectors
+                .iter()
+                .filter_map(|item| item.real_time_us.or(item.live_time_us))
+                .max();
+            let length_us = lengths_us.entry(sample.start_ms.or(sample.local_start_ms)).or_default();
+            *length_us = length_us.saturating_add(sample.real_time_us.or(longest).unwrap_or(0));
+        }
+        let first = lengths_us.keys().flatten().next().copied().unwrap_or(0);
+        let ends = lengths_us
+            .iter()
+            .map(|(start, us)| start.map_or(0, |start| start.abs_diff(first)) + us / 1000);
+        Self {
+            start_ms: pass_samples(record)
+                .filter_map(|sample| u64::try_from(sample.start_ms?).ok())
+                .min(),
+            duration_ms: ends.max().unwrap_or(0).min(PassTiming::MAX_MS) as u32,
+        }
+    }
+}
+
+/// Adds the clues and findings from a submitted record's files, each given as `(index in the record, kind, content)`.
+/// Does nothing before cluster version 7. Unreadable files are reported later, when they are interpreted.
+pub fn inspect_files(scan: &mut Scan, files: &[(usize, FileKind, &[u8])], ledger: &Ledger) {
+    if !ledger.is_rule_active(Rule::DevicesProveHealth) {
+        return;
+    }
+    let contents = |wanted| {
+        files
+            .iter()
+            .filter(move |(_, kind, _)| *kind == wanted)
+            .map(|(.., bytes)| *bytes)
+    };
+    scan.clues.payload_kg = contents(FileKind::Weighing).filter_map(payload_kg).max();
+    let background = contents(FileKind::Background).rev().find_map(read_counts);
+    for record in contents(FileKind::Portal).filter_map(read_counts) {
+        // A record with an image is timed by the X-ray scanner.
+        if contents(FileKind::Image).next().is_none() {
+            let (time, span) = (PassTime::of(&record), &mut scan.clues.span);
+            span.after_ms = span.after_ms.max(time.duration_ms);
+            if time.start_ms.is_none() {
+                // The capture time may be that at which the file was written, after the pass.
+                span.before_ms = span.before_ms.max(time.duration_ms);
+            }
+        }
+        let status = record.status;
+        let alarm = (status.has_gamma_alarm || status.has_other_alarm).then(|| detail!("portal-reports-alarm"));
+        let alarm_code = if status.has_other_alarm {
+            FindingCode::PortalAlarm
+        } else {
+            FindingCode::PortalGammaAlarm
+        };
+        for (code, detail) in [
+            (FindingCode::DeviceFault, portal_fault(&record, background.as_ref())),
+            (alarm_code, alarm),
+        ] {
+            if let Some(detail) = detail.filter(|_| scan.findings.iter().all(|known| known.code != code)) {
+                scan.findings.insert(0, Finding::typed(code, "device", detail));
+            }
+        }
+    }
+    // Declared goods may explain a gamma alarm, but not one that comes with another alarm.
+    if scan.findings.iter().any(|item| item.code == FindingCode::PortalAlarm) {
+        let gamma_alarms = scan
+            .findings
+            .iter_mut()
+            .filter(|item| item.code == FindingCode::PortalGammaAlarm);
+        gamma_alarms.for_each(|item| item.code = FindingCode::PortalAlarm);
+    }
+    mutant!(
+        DeviceFaultIgnored,
+        scan.findings.retain(|item| item.code != FindingCode::DeviceFault)
+    );
+    scan.findings.truncate(FINDINGS_MAX);
+}
+
+fn payload_kg(bytes: &[u8]) -> Option<u32> {
+    let DeviceFile::Weighing(masses) = device_file::read(FileKind::Weighing, bytes).ok()? else {
+        return None;
+    };
+    let vehicle_kg = masses.vehicle_kg.filter(|kg| *kg > 0).unwrap_or(ASSUMED_VEHICLE_KG);
+    Some(masses.gross_kg.saturating_sub(vehicle_kg))
+}
+
+fn read_counts(bytes: &[u8]) -> Option<RadiationRecord> {
+    n42::read_with(bytes, SpectrumRetention::SumOnly).ok()
+}
+
+fn pass_samples(record: &RadiationRecord) -> impl Iterator<Item = &Sample> {
+    record
+        .samples
+        .iter()
+        .filter(|sample| matches!(sample.class, SampleClass::Foreground | SampleClass::Unspecified))
+}
+
+fn by_gamma_detector<'a>(samples: impl Iterator<Item = &'a Sample>) -> BTreeMap<&'a str, Vec<&'a DetectorSample>> {
+    let mut series = BTreeMap::<_, Vec<_>>::new();
+    for item in samples
+        .flat_map(|sample| &sample.detectors)
+        .filter(|item| item.kind == DetectorKind::Gamma)
+    {
+        series.entry(item.detector.as_str()).or_default().push(item);
+    }
+    series
+}
+
+fn live_time_s(series: &[&DetectorSample]) -> f64 {
+    series
+        .iter()
+        .filter_map(|item| item.live_time_us.or(item.real_time_us))
+        .map(|us| us as f64 / 1e6)
+        .sum()
+}
+
+/// Returns the counts per second, or `None` if the samples have no times.
+fn count_rate(series: &[&DetectorSample]) -> Option<f64> {
+    Some(series.iter().map(|item| item.counts as f64).sum::<f64>() / live_time_s(series))
+        .filter(|rate| rate.is_finite())
+}
+
+fn portal_fault(record: &RadiationRecord, separate_background: Option<&RadiationRecord>) -> Option<Detail> {
+    if record.status.has_fault {
+        return Some(detail!("portal-reports-fault"));
+    }
+    let samples = &separate_background.unwrap_or(record).samples;
+    let mut background = by_gamma_detector(samples.iter().filter(|sample| sample.class == SampleClass::Background));
+    if let Some(unmarked) = separate_background.filter(|_| background.is_empty()) {
+        background = by_gamma_detector(pass_samples(unmarked));
+    }
+    let panels = background
+        .values()
+        .filter(|series| series[0].description.material == Some(DetectorMaterial::Pvt));
+    let best_rate = panels.filter_map(|series| count_rate(series)).reduce(f64::max);
+    if let Some(rate) = best_rate.filter(|rate| !PANEL_BACKGROUND_RATES.contains(rate)) {
+        return Some(detail!("portal-background-implausible", rate = rate as u64));
+    }
+    let pass = by_gamma_detector(pass_samples(record));
+    if !pass.is_empty() && pass.values().flatten().all(|item| item.counts == 0) {
+        return Some(detail!("portal-counts-low"));
+    }
+    pass.into_iter().find_map(|(name, series)| {
+        let mut runs = series.chunk_by(|left, right| left.counts == right.counts);
+        if runs.any(|run| run.len() >= STUCK_SAMPLES && run[0].counts >= SIGNIFICANT_COUNTS) {
+            return Some(detail!("portal-counts-stuck"));
+        }
+        let rate_min = SHADOW_SHARE_MIN * count_rate(background.get(name)?)?;
+        let is_low = |part: &[&DetectorSample]| {
+            rate_min * live_time_s(part) >= SIGNIFICANT_COUNTS as f64 && count_rate(part) < Some(rate_min)
+        };
+        series
+            .windows(STUCK_SAMPLES.min(series.len()))
+            .any(is_low)
+            .then(|| detail!("portal-counts-low"))
+    })
+}
+
+impl SensorResult {
+    /// Makes the evidence inconclusive if `scan` reports a fault of this sensor. Anything suspicious still counts. The
+    /// fault also becomes the first reading, so that the readings alone give the same result.
+    pub fn apply_device_fault(&mut self, scan: &Scan) {
+        let has_other_sensor = scan
+            .files
+            .iter()
+            .any(|file| matches!(file.kind, FileKind::Image | FileKind::Portal));
+        let evidence = &mut self.evidence;
+        let is_affected = evidence.modality == Modality::Radiation || !has_other_sensor;
+        if !is_affected || scan.findings.iter().all(|item| item.code != FindingCode::DeviceFault) {
+            return;
+        }
+        // Readings are hashed, so the wording stays in the scan's finding.
+        let finding = Finding::new(FindingCode::DeviceFault, "device", "");
+        let document = SourceDocument {
+            digest: scan.revision,
+            format: "record".to_owned(),
+            findings: vec![finding.clone()],
+        };
+        self.readings.insert(0, ReadingContent::SourceDocument(document));
+        if evidence.findings.len() < EVIDENCE_FINDINGS_MAX {
+            evidence.findings.insert(
+                0,
+                SampleFinding {
+                    sample: SampleNo(0),
+                    finding,
+                },
+            );
+        }
+        for step in &mut evidence.steps {
+            step.ability = DetectionCapability::Shielded;
+            step.weights = Weights(step.weights.0.map(|weight| weight.max(0)));
+        }
+        evidence.steps.dedup_by_key(|step| step.weights);
+    }
+}
