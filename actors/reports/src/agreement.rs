@@ -72,7 +72,7 @@ impl Comparison {
         })?;
         let mut comparison = Self::default();
         source.inspections(period, &mut |facts| {
-            if !facts.is_withdrawn() {
+            if facts.is_container() {
                 comparison.add(facts, results.remove(&facts.no).flatten());
             }
         })?;

@@ -1,6 +1,7 @@
 //! Fact rows: compact per-inspection summaries from which reports are computed. A row takes about 140 bytes and
 //! contains no trader names or free text.
 
+mod checks;
 mod encoding;
 mod image_readings;
 mod timeline;
@@ -15,6 +16,7 @@ use portcullis_domain::routing::{Direction, VesselCall, search_key};
 use portcullis_domain::selection::{CERTAIN_PPM, Channel, Ground, Selection};
 use portcullis_domain::visit::Closure;
 
+pub use checks::MissedCheck;
 pub use image_readings::AnalystReading;
 pub use timeline::{Timeline, TrackedInspection};
 
@@ -62,6 +64,10 @@ pub struct Facts {
     pub examination: Option<ExaminationSummary>,
     /// Image analysts' readings.
     pub image_readings: Vec<AnalystReading>,
+    /// The checks that were not made.
+    pub missed_checks: Vec<MissedCheck>,
+    /// Whether the visit stands for a record without a container number.
+    pub placeholder: bool,
 }
 
 /// A country code of two capital letters.
@@ -180,6 +186,8 @@ impl Facts {
             rulings: Vec::new(),
             examination: None,
             image_readings: Vec::new(),
+            missed_checks: Vec::new(),
+            placeholder: false,
         }
     }
 
@@ -189,7 +197,17 @@ impl Facts {
         let main_item = manifest.goods.iter().rev().max_by_key(|item| item.gross_mass_g);
         let conclusion = case.conclusion.as_deref();
         let tier = conclusion.map(|entry| entry.verdict.without_outstanding_controls().tier);
-        let evidence = case.evidence_at(conclusion.map_or(&[], |entry| &entry.evidence));
+        let mut evidence = case.evidence_at(conclusion.map_or(&[], |entry| &entry.evidence));
+        // Until an enforcing lane has scanned a selected container, the pilot's reports count its trial passes.
+        let lacks_scan = tier.is_none()
+            && !case.is_unannounced()
+            && case.targeting.selection.as_ref().is_none_or(|entry| entry.needs_lane());
+        let trials = case
+            .scans
+            .iter()
+            .filter(|scan| lacks_scan && scan.scan.clues.trial && !scan.detached && !scan.evidence.is_empty());
+        evidence.extend(trials.clone().flat_map(|scan| case.scan_evidence(scan)));
+        let tier = tier.or(trials.map(|scan| scan.verdict.tier).max());
         let measured = evidence.into_iter().filter(|entry| entry.modality.is_measured());
         let selection = case.targeting.selection.as_deref();
         let mut grounds = selection.iter().flat_map(|entry| &entry.grounds);
@@ -201,6 +219,8 @@ impl Facts {
             announced_at: case.announced_at,
             terminal: case.terminal.clone(),
             source: case.source.clone(),
+            missed_checks: MissedCheck::all_of(case),
+            placeholder: case.equipment.is_placeholder(),
             stage: match case.visit.closure.as_deref() {
                 // Two kinds of visit that a scan opened without an announcement do not count as containers: those whose
                 // scan was later reassigned to another container (`Identified`), and those that were closed without
@@ -270,6 +290,11 @@ impl Facts {
     /// Returns whether the announcement was withdrawn. Withdrawn inspections are excluded from all rates.
     pub fn is_withdrawn(&self) -> bool {
         self.stage == Stage::Withdrawn
+    }
+
+    /// Returns whether the visit counts as a container: it is neither withdrawn nor a placeholder.
+    pub(crate) fn is_container(&self) -> bool {
+        !self.is_withdrawn() && !self.placeholder
     }
 
     /// Returns whether the latest examination had a find, or `None` if there is no examination record.

@@ -109,7 +109,7 @@ impl Day {
     fn add(&mut self, facts: &Facts) {
         let (times, period) = (&facts.timeline, self.period);
         let is_in_period = |at: Option<Timestamp>| at.is_some_and(|at| period.contains(at));
-        self.arrivals += u64::from(period.contains(times.ready_at));
+        self.arrivals += u64::from(period.contains(times.ready_at) && !facts.placeholder);
         // Scans by installed scanners have no pass time, so use the time of the result.
         let scanned_at = times.pass_at.or(times.stopped_at).or(times.released_at);
         self.scans += u64::from(period.contains(scanned_at.unwrap_or(times.changed_at)) && facts.is_scanned());

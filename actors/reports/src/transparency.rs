@@ -144,7 +144,7 @@ pub fn report(source: &dyn Source, requested: Period, now: Timestamp) -> Result<
     };
     let mut months = BTreeMap::<u64, Month>::new();
     source.inspections(period, &mut |facts| {
-        if !facts.is_withdrawn() {
+        if facts.is_container() {
             months
                 .entry(Date::from_timestamp(facts.announced_at).month_number())
                 .or_default()

@@ -94,7 +94,7 @@ pub struct Tally {
     pub first_at_ms: Option<u64>,
     /// The time of the last entry, in milliseconds since 1970.
     pub last_at_ms: Option<u64>,
-    /// Containers announced.
+    /// Containers announced, without the placeholders of records that have no number.
     pub inspections: u64,
     /// Selections, reselections and referrals.
     pub selections: u64,
@@ -120,7 +120,9 @@ impl Tally {
         self.first_at_ms.get_or_insert(leaf.at.0);
         self.last_at_ms = Some(leaf.at.0);
         match &leaf.event {
-            Event::Announced { .. } => self.inspections += 1,
+            Event::Announced { announcement, .. } => {
+                self.inspections += u64::from(!announcement.equipment.is_placeholder())
+            }
             Event::Selected { selection, .. } => {
                 self.selections += 1;
                 self.draws += u64::from(selection.draw.is_some());

@@ -14,9 +14,7 @@ use tonic::{Code, Status};
 use crate::api_client::{ApiClient, is_outcome_unknown};
 use crate::controls::notice;
 use crate::form::Fields;
-use crate::formatting::{
-    container_number, format_duration, format_probability, full_timestamp, modality_label, tier_badge, time,
-};
+use crate::formatting::{container_number, format_duration, format_probability, modality_label, tier_badge, time};
 use crate::frame::{Frame, View, load_error_page, refusal_page, status_message};
 use crate::inspection::load;
 use crate::language::say;
@@ -233,7 +231,9 @@ fn render_header(frame: &Frame, case: &pb::Inspection, links: &Markup, has_radia
     let show_next_step = release_conditions.is_empty()
         || (left_unreleased && case.stage() == pb::Stage::Seized)
         || needs_radiation_warning
-        || (awaits_another_officer && !gate::has_condition(case, "decision"));
+        || (awaits_another_officer
+            && !gate::has_condition(case, "decision")
+            && !matches!(&release_conditions[..], [only] if gate::is_decision(case, &only.kind)));
     let has_find = case.headline.as_ref().is_some_and(|item| !item.finds.is_empty());
     let flagged = !has_find && concluded.is_some_and(|item| selection::recommendation(case, item) != pb::Tier::Release);
     let is_finished = matches!(case.stage(), pb::Stage::Closed | pb::Stage::Seized) || left_unreleased;
@@ -246,6 +246,7 @@ fn render_header(frame: &Frame, case: &pb::Inspection, links: &Markup, has_radia
             }
             p.verdict #headline { (verdict::headline_sentence(case)) }
             (verdict::key_facts(case))
+            (crate::checks::section(case, gate::has_condition(case, "unread_value")))
             @if let Some(step) = verdict::next_step(case).filter(|_| show_next_step) {
                 p.step.noprint {
                     b { (say!("step-next")) } " " @if needs_radiation_warning { (say!("step-radiation")) } @else { (step) }
@@ -259,8 +260,8 @@ fn render_header(frame: &Frame, case: &pb::Inspection, links: &Markup, has_radia
                     @if let Some(family) = score_breakdown::headline_family(case).filter(|_| flagged) {
                         div { dt { (say!("likelihood")) } dd { (format_probability(family.probability_ppm)) } }
                     }
-                    div { dt { (say!("scanned")) } dd { span.noprint { (time(concluded.concluded_at_ms, now)) } span.paper { (full_timestamp(concluded.concluded_at_ms)) } } }
                 }
+                div { (crate::scans::capture_time(case, now)) }
                 (selection::facts(case))
                 @if let Some(due) = case.due_at_ms.filter(|_| case.departed_at_ms.is_none() && !is_finished) {
                     div.noprint { dt { (say!("due-to-leave")) } dd { @if due > now { (say!("in-so-long", time = format_duration(due - now))) } @else { (time(due, now)) } } }

@@ -49,6 +49,7 @@ mod case;
 mod catalogue;
 mod changes;
 mod charts;
+mod checks;
 mod cluster;
 mod compare;
 mod compat;

@@ -99,6 +99,7 @@ async fn show(api: ApiClient, frame: Frame, inspection: u64, chosen: Option<pb::
     };
     let rulings = std::mem::take(&mut case.adjudications);
     case.image_reviews.clear();
+    case.checks.clear();
     // Restore the state in which the officer saw the case.
     let held = case
         .conclusion

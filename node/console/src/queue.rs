@@ -213,7 +213,7 @@ fn preview(now: u64, case: &pb::WaitingCase) -> Markup {
             @if !case.goods.is_empty() { dt { (say!("declared")) } dd { (case.goods) } }
             @if !case.call.is_empty() { dt { (say!("vessels-call")) } dd { (case.call) } }
             dt { (say!("terminal")) } dd { (inspection.terminal) }
-            @if let Some(concluded) = &inspection.conclusion { dt { (say!("scanned")) } dd { (time(concluded.concluded_at_ms, now)) } }
+            (crate::scans::capture_time(&inspection, now))
             @if let Some(due) = inspection.due_at_ms { dt { (say!("due-to-leave")) } dd { (time(due, now)) } }
         }
         a.btn href=(address) { (say!("open-the-case")) " " kbd { "Enter" } }

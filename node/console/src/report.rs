@@ -51,6 +51,7 @@ impl ScreeningReport<'_> {
                 h1 { (say!("screening-report")) @if !case.equipment_id.is_empty() { " " (container_number(&case.equipment_id)) } }
                 p.verdict { (verdict::headline_sentence(case)) }
                 (verdict::key_facts(case))
+                (crate::checks::section(case, true))
                 @if !not_checked.is_empty() { p { (say!("not-checked", sources = not_checked.join(", "))) } }
                 dl.facts { @for (label, value) in self.inputs { div { dt { (label) } dd { (value) } } } }
             }
@@ -68,9 +69,13 @@ impl ScreeningReport<'_> {
 }
 
 impl CaseRecord<'_> {
-    /// Renders the case's status and the reason for it.
+    /// Renders the case's status, the reason for it, and its checks.
     pub fn headline(&self) -> Markup {
-        html! { p.verdict { (verdict::headline_sentence(self.case)) } (verdict::key_facts(self.case)) }
+        html! {
+            p.verdict { (verdict::headline_sentence(self.case)) }
+            (verdict::key_facts(self.case))
+            (crate::checks::section(self.case, true))
+        }
     }
 
     /// Renders rulings, referrals, holds and approvals.

@@ -13,7 +13,7 @@ use tonic::Code;
 
 use crate::api_client::ApiClient;
 use crate::controls::{FormDraft, forbidden, form_page, redirect_with_outcome};
-use crate::formatting::{container_number, full_timestamp, hex, tier_badge};
+use crate::formatting::{container_number, full_timestamp, hex, tier_badge, time};
 use crate::frame::{Frame, View, load_error_page, refusal_page, status_message};
 use crate::language::{say, translate_code};
 use crate::{Backend, evidence, viewer};
@@ -165,6 +165,16 @@ pub(crate) async fn section(api: &ApiClient, frame: &Frame, case: &pb::Inspectio
     }
 }
 
+/// Renders the capture time of the container's latest image, as an entry of a description list.
+pub(crate) fn capture_time(case: &pb::Inspection, now: u64) -> Markup {
+    html! {
+        @match case.scanned_at_ms {
+            Some(at) => { dt { (say!("scanned")) } dd { span.noprint { (time(at, now)) } span.paper { (full_timestamp(at)) } } },
+            None => { dt { (say!("short-radiography")) } dd { (say!("not-scanned")) } },
+        }
+    }
+}
+
 fn source_label(scan: &pb::Scan) -> String {
     match (scan.lane, scan.signed_by_gateway) {
         _ if !scan.uploaded_by.is_empty() => say!(
@@ -270,6 +280,18 @@ fn scan_details(case: &pb::Inspection, scan: &pb::Scan, record: Option<&pb::Scan
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn assessed_container_without_an_image_is_not_scanned() {
+        let case = pb::Inspection {
+            conclusion: Some(pb::Conclusion::default()),
+            ..Default::default()
+        };
+        assert_eq!(
+            capture_time(&case, 0).into_string(),
+            "<dt>X-ray</dt><dd>Not scanned</dd>"
+        );
+    }
 
     #[test]
     fn inconclusive_scan_and_failed_algorithm_are_not_shown_as_clear() {

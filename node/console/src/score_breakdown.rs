@@ -187,7 +187,13 @@ fn simulation_caveat(case: &pb::Inspection) -> Option<String> {
 /// threshold.
 fn reason(case: &pb::Inspection, reason: &pb::Reason) -> String {
     let (Some(scores), Some(Reason::ScoreReached(score))) = (explanation_for(case, reason), &reason.reason) else {
-        return reason_sentence(reason, None);
+        // A user who may not see the checks gets a headline without a cause instead.
+        let is_incomplete = case.checks.iter().any(|check| check.state == "not_made")
+            || case.headline.as_ref().is_some_and(|headline| headline.cause.is_none());
+        return match reason.reason {
+            Some(Reason::NothingAgainst(_)) if is_incomplete => say!("why-nothing-measured"),
+            _ => reason_sentence(reason, None),
+        };
     };
     let margin = scores
         .score_milli_decibans

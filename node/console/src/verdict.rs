@@ -67,6 +67,20 @@ pub(crate) fn reason(case: &pb::Inspection) -> String {
     let Some(headline) = &case.headline else {
         return String::new();
     };
+    let reason = findings_text(headline);
+    if headline.not_checked.is_empty() {
+        return reason;
+    }
+    let names = Vec::from_iter(headline.not_checked.iter().map(|name| match language() {
+        Language::English => name.replace('_', " "),
+        _ => crate::checks::check_label(name),
+    }));
+    let not_checked = say!("why-not-checked", checks = names.join(", "));
+    format!("{reason} {not_checked}").trim_start().to_owned()
+}
+
+/// Describes the finds, the evidence and the circumstance.
+fn findings_text(headline: &pb::Headline) -> String {
     let finds = (!headline.finds.is_empty()).then(|| finds_text(&headline.finds));
     // `Headline.control` is a circumstance that applies besides the evidence, such as a hold or a referral.
     let circumstance = circumstance_text(headline).filter(|_| headline.control() != Control::Found || finds.is_none());
@@ -92,7 +106,8 @@ pub(crate) fn reason(case: &pb::Inspection) -> String {
     // Label the evidence as the screening result where it does not explain the current status, for example if the
     // container was flagged but released.
     let needs_screening_label = flagged == cleared || headline.status() == Status::Observed || finds.is_some();
-    let evidence = (!is_evidence_superseded).then(|| match needs_screening_label {
+    let would_reassure = !flagged && headline.opaque_percent.is_none() && !headline.not_checked.is_empty();
+    let evidence = (!is_evidence_superseded && !would_reassure).then(|| match needs_screening_label {
         true => say!("screening-result", result = self::evidence_text(headline, cause)),
         false => self::evidence_text(headline, cause),
     });
@@ -379,6 +394,15 @@ mod tests {
                 "An officer placed a hold. Screening result: No risk indicators.".to_owned()
             )
         );
+    }
+
+    #[test]
+    fn release_names_the_checks_not_made() {
+        let mut released = case(Status::Released, Control::Unspecified, Reason::NothingAgainst(true));
+        let headline = released.headline.as_mut().unwrap();
+        headline.not_checked = vec!["full_or_empty".to_owned(), "mass".to_owned()];
+        assert_eq!(reason(&released), "Not checked: full or empty, mass.");
+        assert_eq!(in_german(|| reason(&released)), "Nicht geprüft: Voll oder leer, Masse.");
     }
 
     #[test]

@@ -14,7 +14,7 @@ use crate::write::{self, Cursor};
 
 /// Raise this when the schema, the terms, the encoding of an inspection or its fact row changes. An index of another format is
 /// rebuilt.
-const FORMAT: i32 = 10;
+const FORMAT: i32 = 11;
 const FILE: &str = "inspections.sqlite";
 /// This SQLite VFS keeps the WAL index on the heap. A memory-mapped index would crash the node when the disk is full or
 /// failing.

@@ -4,13 +4,14 @@
 //! A failed lookup returns an error instead of hiding the event, which could be a hold on one of the reader's own
 //! containers.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use portcullis_consensus::Consensus;
 use portcullis_domain::codec;
 use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::id::{EntryNo, InspectionNo};
 use portcullis_proto::v1 as pb;
+use portcullis_wire::audience::Audience;
 use portcullis_wire::reader::{Custody, Reader, Whereabouts, container_of};
 
 use crate::closed::LoadEventsError;
@@ -22,6 +23,8 @@ pub(crate) struct CustodyTracker {
     open: BTreeMap<InspectionNo, Whereabouts>,
     /// The cached inspections that the current entry closes.
     closing: Vec<InspectionNo>,
+    /// The open visits of records without a number, if this stream has seen their announcement.
+    placeholders: BTreeSet<InspectionNo>,
 }
 
 impl CustodyTracker {
@@ -30,6 +33,7 @@ impl CustodyTracker {
             consensus: consensus.clone(),
             open: BTreeMap::new(),
             closing: Vec::new(),
+            placeholders: BTreeSet::new(),
         }
     }
 
@@ -37,6 +41,17 @@ impl CustodyTracker {
     pub(crate) fn advance(&mut self, entry: EntryNo, event: &Event) {
         for inspection in self.closing.drain(..) {
             self.open.remove(&inspection);
+        }
+        if let Event::Announced {
+            inspection,
+            announcement,
+            ..
+        } = event
+            && announcement.equipment.is_placeholder()
+        {
+            self.placeholders.insert(*inspection);
+        } else if let Some(closed) = event.closed_inspection() {
+            self.placeholders.remove(&closed);
         }
         if self.open.is_empty() {
             return;
@@ -56,6 +71,13 @@ impl CustodyTracker {
         entry: EntryNo,
         leaf: &Leaf,
     ) -> Result<pb::Event, LoadEventsError> {
+        // The reader recognises a placeholder by its number, which this event lacks.
+        if let Event::Profiled { inspection, .. } | Event::Enqueued { inspection } = &leaf.event
+            && reader.audience() != Audience::Customs
+            && self.placeholders.contains(inspection)
+        {
+            return Ok(reader.withhold_event(entry, leaf));
+        }
         let mut custody = Vec::new();
         if reader.terminals().is_some() {
             let mut inspections = leaf.event.subjects().inspections;

@@ -9,12 +9,16 @@ use portcullis_console::ScreeningReport;
 use portcullis_detectors::algorithm::{self, Scorer};
 use portcullis_detectors::declaration::{self, DeclaredContainer};
 use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::event::{Actor, Event, Leaf};
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::finding::Finding;
-use portcullis_domain::id::Timestamp;
-use portcullis_learning::screening::{self, ScreeningInput};
+use portcullis_domain::id::{CommandNo, EntryNo, InspectionNo, PassNo, Timestamp};
+use portcullis_domain::inspection::{Conclusion, Inspection, RecordedEvidence, Stage};
+use portcullis_domain::manifest::Announcement;
+use portcullis_domain::rebuilding::open_inspection;
+use portcullis_learning::screening::{self, Screening, ScreeningInput};
 use portcullis_proto::v1;
-use portcullis_wire::inspection::encode_verdict;
+use portcullis_wire::inspection::{add_offline_checks, encode_verdict};
 use portcullis_wire::model::modalities_with_simulated_models;
 use portcullis_wire::reading::encode_content;
 use portcullis_wire::vocabulary::{encode_finding, encode_modality};
@@ -116,6 +120,8 @@ pub(super) fn run(output: &mut Output, args: &ScreenArgs) -> Result<Exit, Failur
             &screened.verdict,
         )
     };
+    let visit = as_visit(&container, findings, &screened).expect("the names are valid");
+    add_offline_checks(&mut case, &visit, &policy);
     case.simulated_models =
         modalities_with_simulated_models(&case.evidence, None, models.simulated_image_model().as_slice());
     if let Some(file) = &args.report {
@@ -150,6 +156,53 @@ pub(super) fn run(output: &mut Output, args: &ScreenArgs) -> Result<Exit, Failur
         |layout| render_result(&case, &summary_rows, &screened.not_checked, args.full, layout),
     )?;
     Ok(Exit::Ok)
+}
+
+/// Returns the visit that a lane would have recorded for these files.
+fn as_visit(input: &ScreeningInput, findings: Vec<Finding>, screened: &Screening) -> Option<Inspection> {
+    let (entry, at, name) = (EntryNo(0), Timestamp::ZERO, "offline");
+    let announcement = Announcement {
+        equipment: screening::placeholder_equipment_id(),
+        terminal: name.parse().ok()?,
+        ready_at: None,
+        due_at: None,
+        priority: 0,
+        manifest: input.manifest.clone().into(),
+        findings: Vec::new(),
+    };
+    let leaf = Leaf {
+        number: CommandNo(0),
+        at,
+        actor: Actor::External {
+            source: name.parse().ok()?,
+            request: name.parse().ok()?,
+            principal: name.parse().ok()?,
+        },
+        event: Event::Announced {
+            inspection: InspectionNo(0),
+            announcement,
+            findings,
+        },
+    };
+    let mut visit = open_inspection(entry, leaf)?;
+    (visit.stage, visit.passes, visit.pass_complete) = (Stage::Observed, PassNo(1), true);
+    visit
+        .evidence
+        .extend(screened.evidence.iter().map(|evidence| RecordedEvidence {
+            entry,
+            at,
+            pass: PassNo(evidence.modality.is_measured().into()),
+            evidence: evidence.clone().into(),
+        }));
+    let conclusion = Conclusion {
+        verdict: screened.verdict.clone(),
+        policy: screened.policy.digest(),
+        evidence: (0..).take(screened.evidence.len()).collect(),
+        at,
+        entry,
+    };
+    visit.conclusion = Some(conclusion.into());
+    Some(visit)
 }
 
 impl Inputs {

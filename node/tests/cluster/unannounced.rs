@@ -73,6 +73,27 @@ async fn unannounced_container_is_weighed_and_checked_against_its_late_manifest(
     let findings = &case.evidence.last().unwrap().findings;
     assert!(format!("{findings:?}").contains("MASS_OVER_DECLARED"), "{case:?}");
 
+    let image = case.checks.iter().find(|check| check.name == "image").unwrap();
+    assert_eq!(
+        (&*image.state, &*image.reason, case.scanned_at_ms),
+        ("not_made", "no_record", None)
+    );
+    eventually("the missing image is counted", async || {
+        let (_, page) = crate::monitoring::http_get(&cluster.nodes[&1].address.to_string(), "/metrics").await?;
+        let sample = r#"portcullis_checks_not_made_total{check="image",lane="",source=""} 1"#;
+        page.contains(sample).then_some(()).ok_or(page)
+    })
+    .await;
+    let report = run(&["report", "kpi", "--since", "1h", "--endpoint", &cluster.endpoint(1)])
+        .await
+        .ok_json();
+    let mut sections = report["sections"].as_array().unwrap().iter();
+    let rows = &sections.find(|section| section["id"] == "checks").unwrap()["rows"];
+    assert!(
+        rows.as_array().unwrap().iter().any(|row| row["id"] == "image//"),
+        "{rows}"
+    );
+
     let (directory, endpoint) = (tempfile::tempdir().unwrap(), cluster.endpoint(1));
     let [key, log, pack] = ["key", "log", "case"].map(|name| format!("{}/{name}", directory.path().display()));
     std::fs::write(&key, run(&["log", "key", "--endpoint", &endpoint]).await.stdout).unwrap();

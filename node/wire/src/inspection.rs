@@ -1,5 +1,6 @@
 //! Encodes inspections for API clients, hiding details that the audience may not see.
 
+mod checks;
 mod gate;
 mod headline;
 pub(crate) mod image_reviews;
@@ -35,6 +36,7 @@ use crate::vocabulary::{
     encode_sensor_kind, encode_stage, encode_tier, encode_weights,
 };
 
+pub use checks::add_offline_checks;
 pub use headline::encode_headline;
 pub(crate) use headline::encode_status_headline;
 pub use image_reviews::encode_image_review;
@@ -136,12 +138,18 @@ pub fn encode_inspection_for(
     let explanation = policy
         .filter(|_| full && show_conclusion)
         .and_then(|policy| explain(policy, inspection));
+    let visit_checks = if full {
+        inspection.checks_under(policy)
+    } else {
+        Vec::new()
+    };
     let required = policy
         .into_iter()
         .flat_map(|policy| required_sensors(inspection, policy));
     let (custom, built_in): (BTreeSet<_>, BTreeSet<_>) = required.partition(|item| item.custom_name().is_some());
     let is_visible = |finding: &&Finding| match finding.code {
         FindingCode::HiddenInExercise => false,
+        FindingCode::ReleaseInDoubt => audience == Audience::Customs,
         FindingCode::Simulated => exercise.is_some(),
         _ => true,
     };
@@ -185,7 +193,17 @@ pub fn encode_inspection_for(
             .collect(),
         departed_at_ms: inspection.departed_at.map(|at| at.0),
         headline: full.then(|| encode_headline(audience, inspection, explanation.as_ref())),
-        explanation: explanation.as_ref().map(encode_explanation),
+        explanation: explanation.as_ref().map(|explanation| {
+            let tier = inspection
+                .conclusion
+                .as_ref()
+                .map_or(Tier::Release, |conclusion| conclusion.verdict.tier);
+            let qualified = checks::qualified_headline(audience, tier, &explanation.cause, &visit_checks);
+            pb::Explanation {
+                sentence: qualified.map_or_else(|| explanation.sentence.clone(), |headline| headline.sentence()),
+                ..encode_explanation(explanation)
+            }
+        }),
         declarations: inspection
             .declarations
             .iter()
@@ -210,6 +228,12 @@ pub fn encode_inspection_for(
         on_hold: inspection.targeting.hold.is_some() || !inspection.visit.stops.is_empty(),
         examination: encode_examination_result(inspection, audience).into(),
         release_gate: Vec::new(),
+        checks: visit_checks
+            .iter()
+            .filter(|_| audience == Audience::Customs)
+            .map(checks::encode_check)
+            .collect(),
+        scanned_at_ms: scans::latest_image_time(inspection).map(|at| at.0),
         air: None,
         simulated_models: Vec::new(),
         instruction: None,
@@ -531,6 +555,19 @@ mod tests {
     }
 
     #[test]
+    fn scan_time_is_the_capture_time_of_an_image() {
+        let mut case = samples::concluded_inspection(&Policy::initial());
+        for (modality, expected) in [(Modality::Radiography, Some(77)), (Modality::Weighbridge, None)] {
+            for item in &mut case.evidence {
+                let evidence = std::sync::Arc::make_mut(&mut item.evidence);
+                (evidence.modality, evidence.captured_at) = (modality, Timestamp(77));
+            }
+            let encoded = encode_inspection(&case, None, InspectionView::Basic, Timestamp(0));
+            assert_eq!(encoded.scanned_at_ms, expected);
+        }
+    }
+
+    #[test]
     fn basic_view_omits_large_fields() {
         let policy = Policy::initial();
         let encoded = encode_inspection(
@@ -573,6 +610,8 @@ mod tests {
         let mut expected = customs.clone();
         assert_eq!(customs.reports[0].kind, "declaration");
         expected.reports.clear();
+        assert!(!customs.checks.is_empty());
+        expected.checks.clear();
         expected.set_examination(ExaminationResult::Unspecified);
         for reversal in &mut expected.adjudications[1..] {
             reversal.reason = "seizure reversed".to_owned();

@@ -83,6 +83,12 @@ impl Reader {
         self.terminals.as_ref().is_none_or(|own| own.contains(terminal))
     }
 
+    /// Returns whether the reader's lists include `case`. A record without a container number has a visit of its own,
+    /// which is listed only for customs.
+    pub fn lists(&self, case: &Inspection) -> bool {
+        self.covers_terminal(&case.terminal) && (self.audience == Audience::Customs || !case.equipment.is_placeholder())
+    }
+
     /// Returns whether the reader is limited to container status or to specific terminals.
     pub fn is_restricted(&self) -> bool {
         self.status_only || self.terminals.is_some()
@@ -177,6 +183,15 @@ impl Reader {
         match key {
             AlarmKey::Late(_) | AlarmKey::Collector(_) | AlarmKey::Scan(_) | AlarmKey::ImageReview(_) => {
                 !self.is_restricted()
+            }
+            // A terminal system cannot act on a placeholder. The containers that it may concern have their own alarms.
+            AlarmKey::Radiation(number)
+            | AlarmKey::Alone(number)
+            | AlarmKey::Manifest(number)
+            | AlarmKey::Storage(number)
+                if number.is_placeholder() =>
+            {
+                !self.status_only
             }
             AlarmKey::Refused(terminal) | AlarmKey::Undelivered(terminal) => self.covers_terminal(terminal),
             _ => true,

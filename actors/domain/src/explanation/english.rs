@@ -204,7 +204,8 @@ pub(super) fn reason_text(headline: &Headline) -> String {
     let is_superseded_by_find = finds.is_some() && !is_radiation && (!flagged || cause.family().is_some_and(is_found));
     let evidence_first = flagged && finds.is_none() && headline.control != Some(Circumstance::LeftUnreleased);
     let needs_screening_label = flagged == cleared || headline.status == Status::Observed || finds.is_some();
-    let evidence = (!is_superseded_by_find).then(|| match needs_screening_label {
+    let would_reassure = !flagged && cause.opaque_percent.is_none() && !headline.not_made.is_empty();
+    let evidence = (!is_superseded_by_find && !would_reassure).then(|| match needs_screening_label {
         true => format!("Screening result: {}", describe_evidence(cause)),
         false => describe_evidence(cause),
     });

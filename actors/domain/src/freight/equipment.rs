@@ -77,6 +77,12 @@ impl EquipmentId {
         std::str::from_utf8(&self.text[..usize::from(self.len)]).expect("the id is ASCII")
     }
 
+    /// Returns whether this is a [placeholder](crate::scan::placeholder_number) for a record without a number.
+    pub fn is_placeholder(&self) -> bool {
+        let digits = self.as_str().strip_prefix("NOID");
+        digits.is_some_and(|digits| digits.len() == 13 && digits.bytes().all(|digit| digit.is_ascii_hexdigit()))
+    }
+
     /// Returns one finding per deviation from ISO 6346 and EN 13044. A valid container, swap body or semi-trailer
     /// number has none.
     pub fn findings(&self) -> Vec<Finding> {

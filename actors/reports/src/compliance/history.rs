@@ -341,11 +341,14 @@ impl History {
     }
 
     fn count_inspection(&mut self, facts: &Facts) {
+        self.rulings += facts.rulings.len() as u64;
+        if facts.placeholder {
+            return;
+        }
         *self.sources.entry(facts.source.clone()).or_default() += 1;
         for sensor in std::collections::BTreeSet::from_iter(facts.sensors.iter().map(|(sensor, _)| *sensor)) {
             *self.sensors.entry(sensor).or_default() += 1;
         }
-        self.rulings += facts.rulings.len() as u64;
         let first_later_activation = self
             .activations
             .partition_point(|(from, _)| *from <= facts.announced_at);

@@ -177,7 +177,7 @@ impl Analysis {
         for subperiod in period.split_evenly(SUBPERIODS) {
             let (mut strata, mut calibration) = (Strata::new(), Calibration::new());
             source.inspections(subperiod, &mut |facts| {
-                if facts.is_withdrawn() {
+                if !facts.is_container() {
                     return;
                 }
                 on_inspection(facts);

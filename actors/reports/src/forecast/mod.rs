@@ -133,7 +133,7 @@ pub fn report(source: &dyn Source, history: Period, settings: &Settings) -> Resu
         until: history.until,
     };
     source.inspections(query_period, &mut |row| {
-        if row.is_withdrawn() {
+        if !row.is_container() {
             return;
         }
         arrival_counts.add(Arrival::from_facts(row));
@@ -168,7 +168,7 @@ fn with_match_counts(source: &dyn Source, now: Timestamp, rises: Vec<Rise>) -> R
     if !counted.is_empty() {
         source.inspections(Period::last_days(7, now), &mut |row| {
             for (rise, count) in &mut counted {
-                *count += u64::from(!row.is_withdrawn() && rise.pattern.matches(row));
+                *count += u64::from(row.is_container() && rise.pattern.matches(row));
             }
         })?;
     }

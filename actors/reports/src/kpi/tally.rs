@@ -12,7 +12,7 @@ use portcullis_domain::selection::Channel;
 use super::misses::MissEstimator;
 use super::scope::Scope;
 use crate::document::{Cell, Unit};
-use crate::facts::Facts;
+use crate::facts::{Facts, MissedCheck};
 use crate::period::{DAY_MS, HOUR_MS};
 use crate::stats::{Rate, mean_cell, quantile_cell};
 
@@ -49,6 +49,8 @@ pub(super) struct Tally {
     pub(super) sources: BTreeMap<SourceId, SourceQuality>,
     /// Evidence counts per sensor, as `[clear, degraded, inconclusive]`.
     pub(super) sensors: BTreeMap<Modality, [u64; 3]>,
+    /// Container counts per check that was not made, as `[all, released]`.
+    pub(super) missed_checks: BTreeMap<MissedCheck, [u64; 2]>,
 }
 
 #[derive(Debug, Clone, Copy, Default)]
@@ -173,6 +175,7 @@ impl Tally {
             vessel_calls: BTreeMap::new(),
             sources: BTreeMap::new(),
             sensors: BTreeMap::new(),
+            missed_checks: BTreeMap::new(),
         }
     }
 
@@ -185,7 +188,7 @@ impl Tally {
     }
 
     pub(super) fn add(&mut self, facts: &Facts) {
-        if !self.covers(facts) {
+        if facts.placeholder || !self.covers(facts) {
             return;
         }
         if facts.is_withdrawn() {
@@ -266,6 +269,11 @@ impl Tally {
         ];
         for (count, defect) in quality.defects.iter_mut().zip(defects) {
             *count += u64::from(defect);
+        }
+        for check in &facts.missed_checks {
+            let [all, released] = self.missed_checks.entry(check.clone()).or_default();
+            *all += 1;
+            *released += u64::from(facts.timeline.released_at.is_some());
         }
         for (sensor, capability) in &facts.sensors {
             let [clear, degraded, inconclusive] = self.sensors.entry(*sensor).or_default();

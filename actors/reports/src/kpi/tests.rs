@@ -425,3 +425,39 @@ fn trend_rows_sum_to_report_totals() {
         );
     }
 }
+
+#[test]
+fn checks_not_made_are_counted_by_lane_and_source_and_placeholders_nowhere() {
+    let mut source = simulated_port();
+    let mut rows = source
+        .rows
+        .values_mut()
+        .filter(|row| row.timeline.released_at.is_some());
+    for (lane, is_released) in [(1, true), (1, false), (2, true)] {
+        let row = rows.next().unwrap();
+        row.timeline.released_at = row.timeline.released_at.filter(|_| is_released);
+        row.missed_checks = vec![crate::facts::MissedCheck {
+            lane: Some(LaneId(lane)),
+            source: Some("scale".parse().unwrap()),
+            name: "mass".to_owned(),
+        }];
+    }
+    let mut placeholder = rows.next().unwrap().clone();
+    let document = run_report(&source, &[], None, None).unwrap();
+    let rows = &document
+        .sections
+        .iter()
+        .find(|section| section.id == "checks")
+        .unwrap()
+        .rows;
+    assert_eq!((&*rows[0].id, &*rows[0].title), ("mass/1/scale", "mass, lane 1, scale"));
+    assert_eq!(rows[0].cells, [Cell::Count(2), Cell::Count(1)]);
+    assert_eq!(rows[1].cells, [Cell::Count(1), Cell::Count(1)]);
+
+    for stage in [Stage::Announced, Stage::UnderReview, Stage::Withdrawn] {
+        (placeholder.placeholder, placeholder.stage) = (true, stage);
+        placeholder.no.0 += 1 << 40;
+        source.extend([placeholder.clone()]);
+    }
+    assert_eq!(run_report(&source, &[], None, None).unwrap(), document);
+}

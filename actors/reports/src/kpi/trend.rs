@@ -34,7 +34,7 @@ impl Trend {
             .0
             .iter_mut()
             .find(|(sub_period, ..)| sub_period.contains(facts.announced_at));
-        if let Some((_, traffic, release_times)) = sub_period.filter(|_| !facts.is_withdrawn()) {
+        if let Some((_, traffic, release_times)) = sub_period.filter(|_| facts.is_container()) {
             traffic.add(facts);
             release_times.add(facts.controlled_time_to_release_ms());
         }

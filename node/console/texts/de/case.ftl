@@ -288,6 +288,8 @@ verdicts-disputed = Die Auswertungen widersprechen sich. Die Leitung muss entsch
 verdicts-cancelled = Die Auswertung endete ohne Ergebnis.
 verdicts-overruled = Der Container wurde danach freigegeben.
 why-passes = Die Durchleuchtung wurde { $count }-mal abgebrochen.
+why-not-checked = Nicht geprüft: { $checks }.
+why-nothing-measured = Was gemessen wurde, war unauffällig.
 why-nothing-against = Keine Risikohinweise.
 why-drifting = Ein Driftalarm betrifft die Messergebnisse ({ $chart }).
 seen-score = Hoher Risikowert
@@ -361,7 +363,11 @@ gate-step-rescan = Das Terminal muss ihn erneut zu einer Spur bringen; sonst zu 
 gate-uploaded_scan = Hochgeladener Scan
 gate-step-uploaded_scan = Eine andere Person als die hochladende prüft, ob er diesen Container zeigt, und entscheidet.
 gate-missing_evidence = Ein vorgeschriebener Sensor hat nichts Brauchbares geliefert
-gate-step-missing_evidence = Auf seine Messung warten, einen Scan anordnen oder ohne sie entscheiden.
+gate-step-missing_evidence = Erneut scannen oder beschauen lassen, oder zu zweit freigeben.
+gate-unread_value = Unlesbarer angemeldeter Wert
+gate-step-unread_value = Den zitierten Wert in den Prüfungen lesen, mit dem Scan vergleichen, dann entscheiden.
+gate-doubt = Freigabe fraglich
+gate-step-doubt = Den Hinweis prüfen, dann den darin genannten Alarm quittieren oder entscheiden.
 gate-nqr_check = NQR-Prüfung angeordnet
 gate-step-nqr_check = Ein eindeutiges Ergebnis erfassen oder den Container zu zweit freigeben.
 gate-related_find = Fund im selben Konnossement
@@ -590,6 +596,14 @@ finding-RECORD_DAMAGED = Der Datensatz eines Scanners war nur teilweise lesbar; 
 finding-NUMBER_MENTIONED = Der Text oder Pfad eines Datensatzes nennt diese Containernummer.
 finding-SCAN_UNASSIGNED = Ein verdächtiger oder beschädigter Scan ohne gültige Nummer kann diesen Container zeigen.
 finding-SCAN_UNREADABLE = Der Datensatz eines Scanners oder eine seiner Dateien fehlt oder ist unlesbar.
+finding-CHECK_VALUE_UNREADABLE = Ein angemeldeter Wert, den eine Prüfung braucht, war nicht lesbar.
+finding-PORTAL_ALARM = Das Strahlungsportal hat selbst Alarm ausgelöst, wegen Neutronen oder ohne die Strahlung zu nennen.
+finding-PORTAL_GAMMA_ALARM = Das Strahlungsportal hat selbst Alarm ausgelöst, nur wegen Gammastrahlung.
+finding-DEVICE_FAULT = Das Gerät war gestört; sein Datensatz kann keinen Container entlasten.
+finding-NUMBER_CONFLICT = Die Geräte der Spur lasen an einem Fahrzeug verschiedene gültige Containernummern.
+finding-ANALYST_SUSPICION = Die Bildauswertung hält ein Bild für verdächtig, das diesen Container zeigen kann.
+finding-JOIN_UNCERTAIN = Die Wägung kann zu einem anderen Lkw gehören, passt aber zu keinem davon.
+finding-RELEASE_IN_DOUBT = Eine Meldung oder ein Scan außerhalb dieses Aufenthalts stellt die Freigabe in Frage.
 finding-ALARM_NEARBY = Als dieser Container die Spur passierte, gab es einen Portalalarm ohne Containernummer.
 finding-IMAGE_COPIED = Das Bild ist die Kopie eines früheren Scans aus einem anderen Aufenthalt.
 finding-SHARED_IMAGE = Mehrere Container teilen sich das Bild.
@@ -740,6 +754,7 @@ scan-inconclusive = Nicht aussagekräftig: Er zeigt nicht die ganze Ladung
 scan-vendor-failed = Ausgefallene Herstellerprüfungen
 scan-does-not-count = Zählt nicht
 scan-flaw-detached = Er wurde einem anderen Container zugeordnet.
+scan-flaw-trial = Er stammt von einer Spur im Probebetrieb.
 scan-flaw-copy = Sein Bild ist die Kopie eines früheren.
 scan-flaw-unreadable = Er hat kein lesbares Bild und keine lesbare Portalmessung, oder eine Ansicht fehlt.
 scan-flaw-too_old = Er wurde vor diesem Aufenthalt aufgenommen.
@@ -768,3 +783,23 @@ scan-awaited = wartet an diesem Terminal auf einen Scan
 scan-identify = Einem Container zuordnen
 scan-right-container = Der Container, den dieser Scan zeigt
 scan-identified = Der Scan ist jetzt bei diesem Container erfasst.
+
+checks-title = Prüfungen
+check-required = erforderlich
+check-lane = Spur { $lane }
+not-scanned = Nicht gescannt
+check-identity = Identität
+check-image = Bild
+check-full-or-empty = Voll oder leer
+check-mass = Masse
+check-radiation = Strahlung
+check-goods = Waren
+check-parties = Beteiligte
+check-state = { $state ->
+    [passed] Bestanden
+    [failed] Nicht bestanden
+    [pending] Ausstehend
+    [not_made] Nicht durchgeführt
+    [not_applicable] Entfällt
+   *[other] { $state }
+}

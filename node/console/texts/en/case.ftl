@@ -280,6 +280,8 @@ verdicts-disputed = The analysts disagree. A senior officer has to decide.
 verdicts-cancelled = The review ended without a verdict.
 verdicts-overruled = Officers have released the container since.
 why-passes = The scan was aborted { $count } times.
+why-not-checked = Not checked: { $checks }.
+why-nothing-measured = Nothing was found in what was measured.
 why-nothing-against = No risk indicators.
 why-drifting = A drift alarm affects the evidence ({ $chart }).
 seen-score = High risk score
@@ -353,7 +355,11 @@ gate-step-rescan = The terminal has to bring it to a lane again; otherwise have 
 gate-uploaded_scan = Uploaded scan
 gate-step-uploaded_scan = An officer other than the uploader checks that it shows this container, and decides.
 gate-missing_evidence = Missing evidence
-gate-step-missing_evidence = Wait for its record, refer the container for a scan, or decide without it.
+gate-step-missing_evidence = Have it scanned again or examined, or have two officers release it.
+gate-unread_value = Unreadable declared value
+gate-step-unread_value = Read the quoted value in the checks, compare it with the scan, then decide.
+gate-doubt = Release in doubt
+gate-step-doubt = Check the finding, then acknowledge the alarm that it names, or decide.
 gate-nqr_check = NQR check ordered
 gate-step-nqr_check = Record a conclusive result, or have two officers release the container.
 gate-related_find = Find on the same bill of lading
@@ -574,6 +580,7 @@ scan-inconclusive = Inconclusive: it does not show the whole load
 scan-vendor-failed = Failed vendor checks
 scan-does-not-count = Does not count
 scan-flaw-detached = It was assigned to another container.
+scan-flaw-trial = It was made on a trial lane.
 scan-flaw-copy = Its image is a copy of an earlier one.
 scan-flaw-unreadable = It has no readable image or portal record, or lacks a view.
 scan-flaw-too_old = It was captured before this visit.
@@ -610,3 +617,23 @@ finding-MANIFEST_DIFFERS = A later pre-arrival notice has a different manifest.
 finding-EVIDENCE_AFTER_CONCLUSION = Evidence arrived after the recommendation.
 finding-DOCUMENT_UNVERIFIED = The pre-arrival notice has no digest of its source document.
 finding-ROUTE_CHANGED = The container's route differs from its pre-arrival notice.
+
+checks-title = Checks
+check-required = required
+check-lane = lane { $lane }
+not-scanned = Not scanned
+check-identity = Identity
+check-image = Image
+check-full-or-empty = Full or empty
+check-mass = Mass
+check-radiation = Radiation
+check-goods = Goods
+check-parties = Parties
+check-state = { $state ->
+    [passed] Passed
+    [failed] Failed
+    [pending] Pending
+    [not_made] Not made
+    [not_applicable] Not applicable
+   *[other] { $state }
+}

@@ -60,7 +60,7 @@ impl Core {
                 .filter(|case| matches!(case.stage, Stage::UnderReview | Stage::Held))
                 .filter(|case| !case.awaits_only_analyst() && !reader.audience().could_infer_verdict(case))
                 .filter(|case| request.terminal.is_empty() || case.terminal.as_str() == request.terminal)
-                .filter(|case| reader.covers_terminal(&case.terminal))
+                .filter(|case| reader.lists(case))
                 .map(|case| (case.ruling_deadline(), case))
                 .collect();
             // Radiation alarms come first, and cases without a deadline last.

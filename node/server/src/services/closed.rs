@@ -100,7 +100,7 @@ impl Core {
                     return Ok((found, None));
                 };
                 rebuilt_count += 1;
-                if query.matches(&inspection) && reader.covers_terminal(&inspection.terminal) {
+                if query.matches(&inspection) && reader.lists(&inspection) {
                     found.push(inspection);
                 }
                 if found.len() == query.page_size || rebuilt_count == MAX_REBUILDS {

@@ -74,6 +74,10 @@ impl ClusterService for GrpcServices {
         block_in_place(|| {
             let inspections = ledger.inspections_from(portcullis_domain::id::InspectionNo(0));
             for inspection in inspections.filter(|inspection| !inspection.is_disclosed_exercise()) {
+                let awaits_officer = is_customs && matches!(inspection.stage, Stage::UnderReview | Stage::Held);
+                if inspection.equipment.is_placeholder() && !awaits_officer {
+                    continue;
+                }
                 awaiting_analyst += u64::from(is_customs && inspection.awaits_only_analyst());
                 *stages
                     .entry(i32::from(encode_stage(ledger.stage_for_clients(inspection.stage))))

@@ -161,8 +161,7 @@ impl InspectionService for GrpcServices {
                     .inspections_from(first)
                     .take(scan_limit)
                     .filter(|inspection| {
-                        query.matches(&ledger.inspection_for_clients(inspection))
-                            && reader.covers_terminal(&inspection.terminal)
+                        query.matches(&ledger.inspection_for_clients(inspection)) && reader.lists(inspection)
                     })
                     .take(query.page_size + 1)
                     .collect();

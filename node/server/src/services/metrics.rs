@@ -403,7 +403,8 @@ impl MetricSources {
         let mut stages: BTreeMap<&'static str, u64> = BTreeMap::new();
         let mut longest_wait_ms = 0;
         let open = ledger.inspections_from(InspectionNo(0));
-        for inspection in open.filter(|inspection| !inspection.is_exercise()) {
+        for inspection in open.filter(|inspection| !inspection.is_exercise() && !inspection.equipment.is_placeholder())
+        {
             *stages.entry(inspection.stage.as_str()).or_default() += 1;
             if inspection.stage == Stage::Queued {
                 longest_wait_ms =

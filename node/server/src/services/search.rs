@@ -70,7 +70,9 @@ impl IndexQueries {
                 if !wanted.is_empty() && !wanted.contains(&Disposition::of(&case)) {
                     return true;
                 }
-                if !search.query.tiers.is_empty() && caller.audience().could_infer_verdict(&case) {
+                if !caller.lists(&case)
+                    || (!search.query.tiers.is_empty() && caller.audience().could_infer_verdict(&case))
+                {
                     return true;
                 }
                 let mut result = encode_search_result(&case, &search.query, now);

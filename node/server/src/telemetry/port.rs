@@ -11,10 +11,11 @@ use portcullis_domain::id::{EntryNo, InspectionNo, Timestamp};
 use portcullis_domain::inspection::{Ruling, Stage};
 use portcullis_domain::policy::Tier;
 use portcullis_domain::selection::Channel;
+use portcullis_reports::facts::MissedCheck;
 use tokio_util::sync::CancellationToken;
 
 use super::metric::{HistogramData, MetricFamily, MetricKind};
-use super::trace::InspectionTracer;
+use super::trace::{InspectionTracer, result_inspection};
 use crate::projection::{self, Projection};
 
 /// From 15 seconds to 3 days.
@@ -26,7 +27,7 @@ const TIERS: [Tier; 3] = [Tier::Release, Tier::Review, Tier::Exam];
 const RULINGS: [Ruling; 3] = [Ruling::Release, Ruling::Hold, Ruling::Seize];
 
 /// Timestamps and latest results for a container that is still in the port.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone)]
 struct OpenVisit {
     announced_at: Timestamp,
     queued_at: Option<Timestamp>,
@@ -34,6 +35,8 @@ struct OpenVisit {
     tier: Option<&'static str>,
     /// The strictest check that the container was selected for.
     channel: Option<Channel>,
+    /// The checks not made so far. They are counted at the conclusion or, without one, at the departure.
+    missed_checks: Vec<MissedCheck>,
 }
 
 impl OpenVisit {
@@ -62,6 +65,7 @@ struct Counters {
     findings: BTreeMap<&'static str, u64>,
     selections: BTreeMap<&'static str, u64>,
     examinations: BTreeMap<&'static str, u64>,
+    missed_checks: BTreeMap<MissedCheck, u64>,
     open_visits: HashMap<InspectionNo, OpenVisit>,
     /// Open inspections of simulated containers, which are excluded from statistics. They need their own set, because a
     /// real container is also absent from `open_visits` if its examination is recorded after departure.
@@ -71,9 +75,25 @@ struct Counters {
     turnaround_time: HistogramData,
 }
 
-impl Projection for PortMetrics {
-    async fn apply(&mut self, _: EntryNo, leaf: &Leaf) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).record_leaf(leaf);
+/// Feeds the log to the metrics. Checks are not logged, so it derives them from the ledger after each result.
+struct PortProjection {
+    metrics: PortMetrics,
+    consensus: Consensus,
+}
+
+impl Projection for PortProjection {
+    async fn apply(&mut self, entry: EntryNo, leaf: &Leaf) {
+        let counters = || self.metrics.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let is_unconcluded =
+            |no: &InspectionNo| counters().open_visits.get(no).is_some_and(|visit| visit.tier.is_none());
+        if let Some(no) = result_inspection(&leaf.event).filter(is_unconcluded) {
+            // The published ledger can be behind the entry.
+            let _ = self.consensus.watch_log_size().wait_for(|size| *size > entry.0).await;
+            let case = self.consensus.with_ledger(|ledger| ledger.inspection(no).cloned());
+            let missed = case.map(|case| MissedCheck::all_of(&case)).unwrap_or_default();
+            counters().update_visit(no, |visit| visit.missed_checks = missed);
+        }
+        counters().record_leaf(leaf);
     }
 }
 
@@ -92,6 +112,7 @@ impl PortMetrics {
             findings: BTreeMap::new(),
             selections: Channel::ALL.map(|channel| (channel.as_str(), 0)).into(),
             examinations: [true, false].map(|found| (examination_label(found), 0)).into(),
+            missed_checks: BTreeMap::new(),
             open_visits: HashMap::new(),
             exercises: HashSet::new(),
             wait_time: HistogramData::with_bounds(BUCKET_BOUNDS_SECS),
@@ -104,7 +125,8 @@ impl PortMetrics {
     pub async fn follow(self, consensus: Consensus, stop: CancellationToken) {
         let from = consensus.with_ledger(|ledger| {
             let open = ledger.inspections_from(InspectionNo(0));
-            let open = open.filter(|inspection| !inspection.is_exercise()).map(|inspection| {
+            let open = open.filter(|inspection| !inspection.is_exercise() && !inspection.equipment.is_placeholder());
+            let open = open.map(|inspection| {
                 let visit = OpenVisit {
                     announced_at: inspection.announced_at,
                     queued_at: None,
@@ -114,6 +136,7 @@ impl PortMetrics {
                         .as_ref()
                         .map(|conclusion| conclusion.verdict.tier.as_str()),
                     channel: inspection.targeting.channel(),
+                    missed_checks: Vec::new(),
                 };
                 (inspection.no, visit)
             });
@@ -125,7 +148,11 @@ impl PortMetrics {
                 (open.collect(), exercises.map(|exercise| exercise.no).collect());
             ledger.log().size()
         });
-        projection::run_projection(self, &consensus, from, &stop).await;
+        let port = PortProjection {
+            metrics: self,
+            consensus: consensus.clone(),
+        };
+        projection::run_projection(port, &consensus, from, &stop).await;
     }
 
     /// Returns the current metrics.
@@ -139,6 +166,17 @@ impl PortMetrics {
         };
         let rulings = counters.rulings.iter().map(|((concluded, ruling), count)| {
             let labels = vec![("concluded", (*concluded).to_owned()), ("ruling", (*ruling).to_owned())];
+            (labels, *count as f64)
+        });
+        let missed_checks = counters.missed_checks.iter().map(|(check, count)| {
+            let labels = vec![
+                ("check", check.name.clone()),
+                ("lane", check.lane.map(|lane| lane.0.to_string()).unwrap_or_default()),
+                (
+                    "source",
+                    check.source.as_ref().map(ToString::to_string).unwrap_or_default(),
+                ),
+            ];
             (labels, *count as f64)
         });
         let duration_metric = |name, help, histogram: &HistogramData| {
@@ -157,6 +195,11 @@ impl PortMetrics {
                  release is a false positive.",
             )
             .with_points(rulings),
+            MetricFamily::counter(
+                "portcullis_checks_not_made",
+                "Checks that could not be made, by check, lane and source device. Each counts once per visit.",
+            )
+            .with_points(missed_checks),
             MetricFamily::counter("portcullis_findings", "Findings about readings and documents, by code.")
                 .with_points(points_by("code", &counters.findings)),
             MetricFamily::counter(
@@ -199,13 +242,18 @@ impl Counters {
             } if is_exercise(findings) => {
                 self.exercises.insert(*inspection);
             }
-            Event::Announced { inspection, .. } => {
+            Event::Announced {
+                inspection,
+                announcement,
+                ..
+            } if !announcement.equipment.is_placeholder() => {
                 let visit = OpenVisit {
                     announced_at: leaf.at,
                     queued_at: None,
                     pass_started_at: None,
                     tier: None,
                     channel: None,
+                    missed_checks: Vec::new(),
                 };
                 self.open_visits.insert(*inspection, visit);
             }
@@ -292,6 +340,7 @@ impl Counters {
                 }
                 let tier = verdict.tier.as_str();
                 *self.conclusions.entry(tier).or_default() += 1;
+                self.count_missed_checks(*inspection);
                 let pass_started_at = self.open_visits.get(inspection).and_then(|visit| visit.pass_started_at);
                 if let Some(pass_started_at) = pass_started_at {
                     self.screening_time.add(
@@ -307,6 +356,7 @@ impl Counters {
                 }
             }
             Event::Departed { inspection, .. } => {
+                self.count_missed_checks(*inspection);
                 self.exercises.remove(inspection);
                 if let Some(visit) = self.open_visits.remove(inspection) {
                     let trace = visit.tier.and_then(|tier| self.exemplar_trace_id(*inspection, tier));
@@ -319,6 +369,13 @@ impl Counters {
                 self.open_visits.remove(inspection);
             }
             _ => {}
+        }
+    }
+
+    fn count_missed_checks(&mut self, inspection: InspectionNo) {
+        let visit = self.open_visits.get_mut(&inspection);
+        for check in visit.into_iter().flat_map(|visit| visit.missed_checks.drain(..)) {
+            *self.missed_checks.entry(check).or_default() += 1;
         }
     }
 

@@ -149,6 +149,12 @@ fn case_sections(pack: &Pack, case: &Case) -> Markup {
             }
             .to_owned(),
         ),
+        (
+            "scanned",
+            encoded
+                .scanned_at_ms
+                .map_or_else(|| "not scanned".to_owned(), time::format_date_time),
+        ),
         ("examination", finds.unwrap_or_default()),
         ("last ruling", last_ruling.unwrap_or_default()),
         (
@@ -248,7 +254,7 @@ fn selection_fields(case: &Case, selection: &Selection) -> Vec<(&'static str, St
         Ground::Budget => "among the highest risks within the scan budget".to_owned(),
         Ground::Manifest => "a finding about its documents".to_owned(),
         Ground::Referral(channel) => format!("referred by an officer for {}", channel.as_str()),
-        Ground::Carried(number) => format!("selected under the withdrawn announcement {number}"),
+        Ground::Carried(number) => format!("inherits the open controls of {number}"),
     });
     let draw = selection.draw.as_ref();
     let probability = format!(

@@ -1,5 +1,6 @@
 //! `portcullis inspection show`: renders an inspection in full, including the score breakdown behind its conclusion.
 
+mod checks;
 mod explanation;
 mod gate;
 pub(super) mod image_reviews;
@@ -30,6 +31,7 @@ pub(super) fn render(response: &v1::GetInspectionResponse, parties: &[v1::NamedP
     [
         header,
         super::air::render_section(&inspection, layout),
+        layout.section("Checks", |layout| checks::table(&inspection.checks, layout)),
         layout.section("Why", |layout| explanation::render(&inspection, layout)),
         layout.section("Selection", |layout| selection::render(&inspection, layout)),
         layout.section("Visit", |layout| visit::render(&inspection, layout)),
@@ -71,9 +73,14 @@ pub(super) fn render(response: &v1::GetInspectionResponse, parties: &[v1::NamedP
 pub(super) fn render_rationale(inspection: &v1::Inspection, layout: Layout) -> String {
     let reasons = inspection.conclusion.iter().flat_map(|concluded| &concluded.reasons);
     [
+        layout.section("Checks", |layout| checks::table(&inspection.checks, layout)),
         layout.section("Why", |layout| explanation::render(inspection, layout)),
         layout.section("Reasons", |layout| {
-            layout.bullets(&reasons.map(describe_reason).collect::<Vec<_>>())
+            layout.bullets(
+                &reasons
+                    .map(|reason| describe_case_reason(inspection, reason))
+                    .collect::<Vec<_>>(),
+            )
         }),
         layout.section("Goods", |layout| goods_table(inspection, layout)),
         layout.section("Findings about the declaration", |layout| {
@@ -157,6 +164,7 @@ fn render_header(inspection: &v1::Inspection, trace_id: &str, layout: Layout) ->
         ("announced", format!("{announced} by {}{others}", inspection.source)),
         ("ready", time(ready)),
         ("due", time(inspection.due_at_ms)),
+        ("scanned", scan_time(inspection, same_day_layout)),
         ("departed", time(inspection.departed_at_ms)),
         ("priority", priority.unwrap_or_default()),
         ("passes", passes),
@@ -181,6 +189,15 @@ fn render_header(inspection: &v1::Inspection, trace_id: &str, layout: Layout) ->
         crate::failure::sanitize_text(&inspection.equipment_id),
         inspection.number
     )
+}
+
+/// Returns the capture time of the latest image. Older nodes send neither that nor checks, so nothing is claimed then.
+fn scan_time(inspection: &v1::Inspection, layout: Layout) -> String {
+    match inspection.scanned_at_ms {
+        Some(at) => layout.format_time(at),
+        None if inspection.checks.is_empty() => String::new(),
+        None => "not scanned".to_owned(),
+    }
 }
 
 /// Describes the pending second decision, or names the officer who reserved the case.
@@ -516,7 +533,11 @@ pub(super) fn render_conclusion(inspection: &v1::Inspection, layout: Layout) -> 
         (sample, false) => format!("readings up to sample {sample}; later ones changed nothing"),
     };
     let evidence: Vec<String> = conclusion.evidence.iter().map(ToString::to_string).collect();
-    let reasons: Vec<String> = conclusion.reasons.iter().map(describe_reason).collect();
+    let reasons: Vec<String> = conclusion
+        .reasons
+        .iter()
+        .map(|reason| describe_case_reason(inspection, reason))
+        .collect();
     let leading_scan = inspection.scans.iter().position(|scan| scan.leading);
     let leading_scan_note = leading_scan
         .map(|index| format!(", but see scan {}", index + 1))
@@ -528,7 +549,10 @@ pub(super) fn render_conclusion(inspection: &v1::Inspection, layout: Layout) -> 
     let (tier, reasons) = match held_only_for_image_review {
         true => (
             inspection.proposed_tier,
-            "no risk indicators; the policy sends the image to an analyst".to_owned(),
+            format!(
+                "{}; the policy sends the image to an analyst",
+                checks::clean_result(inspection)
+            ),
         ),
         false => (conclusion.tier, reasons.join("; ")),
     };
@@ -547,6 +571,15 @@ pub(super) fn render_conclusion(inspection: &v1::Inspection, layout: Layout) -> 
         ),
         ("policy", hex::encode(&conclusion.policy_sha256)),
     ])
+}
+
+fn describe_case_reason(inspection: &v1::Inspection, reason: &v1::Reason) -> String {
+    match reason.reason {
+        Some(v1::reason::Reason::NothingAgainst(_)) => {
+            format!("{}: {}", words::tier(reason.tier), checks::clean_result(inspection))
+        }
+        _ => describe_reason(reason),
+    }
 }
 
 fn describe_reason(reason: &v1::Reason) -> String {

@@ -35,6 +35,7 @@ pub(in crate::cli) fn render(case: &v1::Inspection, records: &[v1::ScanRecord], 
                 scan.copy_of.unwrap_or_default()
             ),
             "unreadable" => "it has no readable image or portal record, or lacks a view".to_owned(),
+            "trial" => "it was made on a trial lane".to_owned(),
             "too_old" => "it was captured before this visit".to_owned(),
             "future" => "its capture time is in the future".to_owned(),
             "other_terminal" => "its sender may submit scans only for another terminal".to_owned(),

@@ -27,6 +27,7 @@ pub(in crate::cli) fn render_case(case: &v1::Inspection, layout: Layout) -> Stri
             "announced",
             format!("{} at {}", layout.format_time(case.announced_at_ms), case.terminal),
         ),
+        ("scanned", super::scan_time(case, layout)),
         ("officers", officer_status(case)),
     ];
     [
@@ -61,6 +62,7 @@ pub(in crate::cli) fn render_verdict(case: &v1::Inspection, extra_fields: &[(&st
         .contains(code)
     });
     let verdict_fields = [
+        ("checks", super::checks::summary(&case.checks)),
         ("goods", describe_goods(case)),
         (
             "score",

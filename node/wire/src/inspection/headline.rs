@@ -50,6 +50,7 @@ pub(super) fn encode(headline: &Headline) -> pb::Headline {
             .collect(),
         unmet: cause.iter().flat_map(|item| &item.unmet).map(encode_reason).collect(),
         opaque_percent: cause.and_then(|item| item.opaque_percent),
+        not_checked: Vec::from_iter(headline.not_made.iter().map(|kind| kind.name().to_owned())),
         also_flagged: other_families.map(flagged).collect(),
         nuclides: cause.map(|cause| cause.nuclides.clone()).unwrap_or_default(),
         control: headline

@@ -1,5 +1,6 @@
 //! Encodes an inspection's scans and their verdicts.
 
+use portcullis_domain::evidence::Modality;
 use portcullis_domain::fusion::Verdict;
 use portcullis_domain::id::{Digest, EntryNo, Timestamp};
 use portcullis_domain::inspection::{Conclusion, Inspection};
@@ -44,4 +45,19 @@ pub(crate) fn encode_scans(case: &Inspection) -> Vec<pb::Scan> {
         ..encode_scan(&recorded.scan)
     });
     scans.collect()
+}
+
+/// Returns the capture time of the latest X-ray image, ignoring those that may show another container.
+pub(super) fn latest_image_time(case: &Inspection) -> Option<Timestamp> {
+    let is_foreign = |pass| {
+        let mut scans = case.scans.iter().filter(|recorded| recorded.pass == pass);
+        scans.any(|recorded| recorded.detached || recorded.copy_of.is_some() || recorded.scan.is_notice())
+    };
+    let images = case.evidence.iter().filter(|item| {
+        matches!(
+            item.evidence.modality,
+            Modality::Radiography | Modality::RadiographyAbove
+        ) && !is_foreign(item.pass)
+    });
+    images.map(|item| item.evidence.captured_at).max()
 }

@@ -9,7 +9,7 @@ use portcullis_proto::v1::event::Details;
 use serde_json::json;
 
 use super::{Custody, Reader, container_of, tier_only};
-use crate::audience::{WITHHELD, WITHHELD_TEXT};
+use crate::audience::{Audience, WITHHELD, WITHHELD_TEXT};
 use crate::event::encode_event_for;
 
 impl Reader {
@@ -21,6 +21,10 @@ impl Reader {
     /// missing from `custody` counts as being at another terminal.
     pub fn encode_event(&self, entry: EntryNo, leaf: &Leaf, custody: &[(InspectionNo, Custody)]) -> pb::Event {
         let mut encoded = encode_event_for(self.audience, entry, leaf);
+        let names_placeholder = || container_of(&leaf.event).is_some_and(|number| number.is_placeholder());
+        if self.audience != Audience::Customs && !encoded.inspections.is_empty() && names_placeholder() {
+            return withheld_placeholder(&encoded);
+        }
         if !self.is_restricted() || encoded.kind == WITHHELD {
             return encoded;
         }
@@ -56,6 +60,11 @@ impl Reader {
             }
         }
         self.redact_by_kind(&leaf.event, encoded)
+    }
+
+    /// Encodes only the position and time of a leaf.
+    pub fn withhold_event(&self, entry: EntryNo, leaf: &Leaf) -> pb::Event {
+        withheld_placeholder(&encode_event_for(self.audience, entry, leaf))
     }
 
     fn redact_by_kind(&self, event: &Event, encoded: pb::Event) -> pb::Event {

@@ -251,3 +251,32 @@ fn terminal_sees_only_its_own_delivery_alarms_without_text() {
         );
     }
 }
+
+#[test]
+fn only_customs_sees_the_visit_of_a_record_without_a_number() {
+    let number = portcullis_domain::scan::placeholder_number(portcullis_domain::id::Digest::of(b"record"), 0);
+    let mut case = samples::concluded_inspection(&Policy::initial());
+    case.equipment = number.clone();
+    let departed = Event::Departed {
+        inspection: INSPECTION,
+        equipment: number.clone(),
+    };
+    let alarm = Event::AlarmCleared {
+        alarm: AlarmKey::Radiation(number),
+    };
+    for (role, expected) in [
+        (Role::System, [false, false, false]),
+        (Role::Operator, [false, false, true]),
+        (Role::Officer, [true, true, true]),
+    ] {
+        let reader = reader(&[(role, None)]);
+        let sees = |event: &Event| encode_for(&reader, event, Custody::Own).kind != WITHHELD;
+        assert_eq!(
+            [reader.lists(&case), sees(&departed), sees(&alarm)],
+            expected,
+            "{role:?}"
+        );
+    }
+    case.equipment = "NOID1234565".parse().unwrap();
+    assert!(reader(&[(Role::System, None)]).lists(&case));
+}

@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 
 use portcullis_domain::detail;
+use portcullis_domain::detail::Value;
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::routing::Direction;
 
@@ -12,7 +13,7 @@ use crate::kpi::lanes::availability;
 use crate::kpi::tally::{LaneTally, Tally, Traffic, Volume};
 use crate::period::{DAY_MS, Date, HOUR_MS};
 use crate::stats::Rate;
-use crate::texts::keyword;
+use crate::texts::{keyword, verbatim};
 
 /// Days without a container get a row, unless there would be more rows than this.
 const MAX_FILLED_DAYS: u64 = 1000;
@@ -192,6 +193,48 @@ pub(super) fn sensors(tally: &Tally) -> Section {
             "sensors",
             detail!("report-data-quality-by-sensor"),
             detail!("report-sensor"),
+            [],
+        )
+    }
+}
+
+pub(super) fn missed_checks(tally: &Tally) -> Section {
+    let rows = tally.missed_checks.iter().map(|(check, counts)| {
+        let lane = check.lane.map(|lane| lane.0.to_string()).unwrap_or_default();
+        let source = check.source.as_ref().map_or("", |source| source.as_str());
+        let parts = [
+            Some(keyword(check.name.replace('_', " "))),
+            check.lane.map(|lane| detail!("report-scope-lane", lane = lane.0)),
+            check.source.as_ref().map(verbatim),
+        ];
+        let title = detail!(
+            "report-missed-check",
+            parts = Value::list(", ", parts.into_iter().flatten())
+        );
+        Row::typed(
+            format!("{}/{lane}/{source}", check.name),
+            title,
+            counts.map(Cell::Count).to_vec(),
+        )
+    });
+    Section {
+        columns: vec![
+            Column::typed(
+                "not_made",
+                detail!("report-not-made"),
+                detail!("report-kpi-not-made-definition"),
+            ),
+            Column::typed(
+                "released",
+                detail!("report-released-unchecked"),
+                detail!("report-kpi-released-unchecked-definition"),
+            ),
+        ],
+        rows: rows.collect(),
+        ..Section::typed(
+            "checks",
+            detail!("report-checks-not-made"),
+            detail!("report-check-lane-device"),
             [],
         )
     }

@@ -6,7 +6,7 @@ mod metrics;
 use portcullis_domain::detail;
 use portcullis_domain::detail::Detail;
 
-use self::breakdowns::{daily, directions, lanes, sensors, sources, vessel_calls};
+use self::breakdowns::{daily, directions, lanes, missed_checks, sensors, sources, vessel_calls};
 use self::metrics::{costs, counts, misses, outcomes, throughput, times};
 use super::costs::CostRates;
 use super::tally::Tally;
@@ -26,7 +26,7 @@ pub(super) fn sections(tallies: &[Tally], rates: Option<&CostRates>) -> Vec<Sect
         costs(tallies, rates),
         counts(tallies),
     ];
-    for table in [daily, lanes, sources, sensors, directions, vessel_calls] {
+    for table in [daily, lanes, sources, sensors, directions, vessel_calls, missed_checks] {
         for (tally, suffix) in tallies.iter().zip(["", "_compared"]) {
             let mut section = table(tally);
             section.id.push_str(suffix);

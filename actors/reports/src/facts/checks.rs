@@ -1,0 +1,31 @@
+//! The checks of a visit that were not made, as reports and metrics count them.
+
+use portcullis_domain::checks::CheckState;
+use portcullis_domain::id::{DeviceId, LaneId};
+use portcullis_domain::inspection::Inspection;
+
+/// A check that was not made.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct MissedCheck {
+    /// The lane that should have supplied the evidence.
+    pub lane: Option<LaneId>,
+    /// The device that should have supplied the evidence.
+    pub source: Option<DeviceId>,
+    /// The name of the check, such as `mass`.
+    pub name: String,
+}
+
+impl MissedCheck {
+    /// Returns the checks of `case` that were not made.
+    pub fn all_of(case: &Inspection) -> Vec<Self> {
+        let checks = case.checks_under(None);
+        let missed = checks
+            .into_iter()
+            .filter(|check| matches!(check.state, CheckState::NotMade(_)));
+        Vec::from_iter(missed.map(|check| Self {
+            lane: check.lane,
+            source: check.source,
+            name: check.kind.name().to_owned(),
+        }))
+    }
+}
