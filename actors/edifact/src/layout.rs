@@ -106,6 +106,7 @@ pub(crate) enum CodeMeaning {
     OnBoard,
     Consolidated,
     Empty,
+    Full,
 }
 
 /// The paths of each field, in order of preference.
@@ -207,6 +208,17 @@ impl Definition {
         self.codes
             .get(&code)
             .is_some_and(|codes| codes.iter().any(|pattern| glob_matches(pattern, text)))
+    }
+
+    /// Returns whether a status means empty, or `None` if it is neither a code for empty nor one for full.
+    pub(crate) fn is_empty_status(&self, text: &str) -> Option<bool> {
+        const USUAL_FULL_CODES: [&str; 13] = [
+            "F", "FULL", "FCL*", "LCL*", "PRT", "LADEN", "LOADED", "1/1", "5", "N", "NO", "false", "0",
+        ];
+        let is_empty = self.matches_code(text, CodeMeaning::Empty);
+        let is_full =
+            self.matches_code(text, CodeMeaning::Full) || USUAL_FULL_CODES.iter().any(|code| glob_matches(code, text));
+        (is_empty || is_full).then_some(is_empty)
     }
 
     /// Merges `base` into this layout. This layout's paths take precedence, and its key and code lists replace the

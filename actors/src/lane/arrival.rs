@@ -94,6 +94,9 @@ impl LaneActor {
         // scans a container that is already decided or was not announced.
         let is_partial = ledger.accepts_partial_pass(lane, case);
         let is_repeat = (case.is_unannounced() || !ledger.is_observe_only(self.id)) && ledger.accepts_repeat_pass(case);
+        // Until its barrier order is sent, a container with a missing check is still waiting for its first result.
+        let has_result = self.barrier_order.as_ref().is_some_and(|order| order.sent);
+        let is_back_for_rescan = case.has_rescan_order() || (case.awaits_rescan() && has_result);
         if lane.current == Some(case.no) {
             self.arrival = None;
         } else if let Some(pass) = self.pass.as_ref().filter(|pass| pass.is_repeat()) {
@@ -101,7 +104,7 @@ impl LaneActor {
             self.arrival.take_if(|_| pass.inspection == case.no);
         } else if lane.open
             && (is_partial || is_repeat)
-            && (case.awaits_rescan() || !self.has_not_moved(ledger, lane, case))
+            && (is_back_for_rescan || !self.has_not_moved(ledger, lane, case))
             && self.sensors_attached_or_expected()
         {
             // The container is already decided, has no documents or needs further lanes, so it is scanned without

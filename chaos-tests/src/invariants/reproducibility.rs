@@ -101,9 +101,12 @@ pub(super) fn check(log: &DecodedLog, replayed: &LogReplay) -> Violations {
             continue;
         };
         let drifting_charts = &conclusion.adrift;
-        let recomputed = conclusion
-            .case
-            .compute_verdict(conclusion.rule, policy, evidence, leaf.at, drifting_charts);
+        let mut recomputed =
+            conclusion
+                .case
+                .compute_verdict(conclusion.rule, policy, evidence, leaf.at, drifting_charts);
+        // Gaps come from the lane's devices, not from fusion. The log's replay derives them again.
+        recomputed.gaps.clone_from(&verdict.gaps);
         if to_bytes(&recomputed) != to_bytes(verdict) {
             violations.add(format!(
                 "entry {entry} records {} for {inspection} with {:?}; deriving it again gives {} with {:?}",

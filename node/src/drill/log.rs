@@ -160,6 +160,7 @@ impl LogReader {
                             tier: Tier::Review,
                             scores: Default::default(),
                             at_sample: SampleNo(0),
+                            gaps: Vec::new(),
                             stopped: false,
                             reasons: Vec::new(),
                         },

@@ -7,6 +7,7 @@
 
 use std::collections::BTreeMap;
 
+use portcullis_domain::checks::DeclaredValue;
 use portcullis_domain::detail;
 use portcullis_domain::detail::Detail;
 use portcullis_domain::equipment::EquipmentId;
@@ -182,11 +183,19 @@ impl ManifestDraft {
             self.parsed_cells.push(field.position);
         }
         if value.is_none() {
-            self.add_finding(
-                FindingCode::ValueUnreadable,
-                field.header,
-                detail!("list-cell-unreadable", expected = expected()),
-            );
+            let problem = detail!("list-cell-unreadable", expected = expected());
+            let compared = match field.meaning.column {
+                Column::Status => Some(DeclaredValue::Status),
+                column => column.is_mass().then_some(DeclaredValue::Mass),
+            };
+            match compared {
+                Some(value) => self.add_finding(
+                    FindingCode::CheckValueUnreadable,
+                    field.header,
+                    value.unreadable(field.text, problem),
+                ),
+                None => self.add_finding(FindingCode::ValueUnreadable, field.header, problem),
+            }
         }
         Some((value?, field.position))
     }

@@ -93,7 +93,7 @@ fn bad_cells_and_unknown_columns_are_reported_without_their_text() {
     assert_eq!(container.manifest.gross_mass_g, None);
     assert_eq!(
         container.findings.last().unwrap().to_string(),
-        "VALUE_UNREADABLE Weight: ignored: it is not a mass of up to 200 t"
+        "CHECK_VALUE_UNREADABLE Weight: the mass reads \"A…R…\" (ignored: it is not a mass of up to 200 t)"
     );
     assert_eq!(list.rows[1].container, Err("see note".to_owned()));
     assert_eq!(list.findings[0].field, "Handler");
@@ -128,5 +128,33 @@ proptest! {
         for row in read(&bytes, || [0; 16]).into_iter().flat_map(|list| list.rows) {
             prop_assert!(row.container.iter().all(|container| container.manifest.check().is_ok()));
         }
+    }
+}
+
+#[test]
+fn an_unreadable_status_is_quoted() {
+    let list = read(b"Container,Full/empty\nMSKU1234565,Tyhja\n", || [0; 16]).unwrap();
+    let container = list.rows[0].container.as_ref().unwrap();
+    assert_eq!(
+        container.findings.last().unwrap().to_string(),
+        "CHECK_VALUE_UNREADABLE Full/empty: the status reads \"Tyhja\" (ignored: it is not full or empty)"
+    );
+}
+
+#[test]
+fn a_destroyed_cell_is_unreadable_rather_than_absent() {
+    for (cells, code) in [
+        ("#REF!,900,BL1001", "CHECK_VALUE_UNREADABLE"),
+        ("????,900,BL1001", "CHECK_VALUE_UNREADABLE"),
+        ("Full,#DIV/0!,BL1001", "CHECK_VALUE_UNREADABLE"),
+        ("Full,900,#REF!", "TEXT_UNREAD"),
+    ] {
+        let text = format!("Container,Full/empty,Weight,Bill of lading\nMSKU1234565,{cells}\n");
+        let list = read(text.as_bytes(), || [0; 16]).unwrap();
+        let findings = &list.rows[0].container.as_ref().unwrap().findings;
+        assert!(
+            findings.iter().any(|finding| finding.code.as_str() == code),
+            "{cells}: {findings:?}"
+        );
     }
 }

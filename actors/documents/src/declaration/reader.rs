@@ -16,7 +16,7 @@ use crate::xml::Element;
 
 /// Reads one declaration and collects findings.
 pub(super) struct Reader {
-    findings: Vec<Finding>,
+    pub(super) findings: Vec<Finding>,
     /// The offsets of the elements that were used, or reported as unusable.
     used_offsets: BTreeSet<usize>,
     /// The offsets of commodity codes and UN numbers that were not fully parsed and need manual review.

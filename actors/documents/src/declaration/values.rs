@@ -1,8 +1,9 @@
 //! Lenient parsing of a declaration's values: masses, numbers, countries, amounts and texts.
 
+use portcullis_domain::checks::DeclaredValue;
 use portcullis_domain::detail;
 use portcullis_domain::detail::{Detail, Value};
-use portcullis_domain::finding::FindingCode;
+use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::{Amount, TEXT_MAX};
 use unicode_normalization::UnicodeNormalization as _;
 
@@ -15,6 +16,19 @@ use crate::xml::Element;
 
 impl Reader {
     pub(super) fn read_mass_g(&mut self, element: &Element<'_>, field_path: &impl Fn(&str) -> String) -> Option<u64> {
+        let known = self.findings.len();
+        let grams = self.parse_mass_g(element, field_path);
+        for finding in self.findings[known..]
+            .iter_mut()
+            .filter(|item| item.code == FindingCode::ValueUnreadable)
+        {
+            let detail = DeclaredValue::Mass.unreadable(element.trimmed_text(), finding.to_detail());
+            *finding = Finding::typed(FindingCode::CheckValueUnreadable, finding.field.clone(), detail);
+        }
+        grams
+    }
+
+    fn parse_mass_g(&mut self, element: &Element<'_>, field_path: &impl Fn(&str) -> String) -> Option<u64> {
         self.mark_used(element);
         let field = field_path(element.name);
         // A unit may carry a qualifier after `#`.

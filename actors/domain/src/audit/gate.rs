@@ -31,8 +31,12 @@ struct Visit {
     has_find: bool,
     examined: bool,
     rescan_ordered: bool,
+    /// The conclusion lacks a required sensor, and no later scan has supplied it.
+    lacks_check: bool,
     seized: bool,
     has_unread_text: bool,
+    /// The fields of the findings that suspend the release.
+    doubts: BTreeSet<String>,
     has_find_on_same_bill: bool,
     left_unreleased: bool,
     remains_on_board: bool,
@@ -115,6 +119,7 @@ impl GateAudit {
                 } = event
                 {
                     visit.has_find_on_same_bill = false;
+                    visit.lacks_check = false;
                     visit.scans.values_mut().for_each(|suspicious| *suspicious = false);
                 }
                 if let Event::Adjudicated { ruling, .. } | Event::Ruled { ruling, .. } = event {
@@ -160,6 +165,7 @@ impl Visit {
             Event::CauseRemoved { cause, stage, .. } => {
                 match cause {
                     Cause::Find(_) => self.has_find_on_same_bill = false,
+                    Cause::Alarm(name) => drop(self.doubts.remove(name)),
                     Cause::Scan(scan_id) => drop(self.scans.remove(scan_id)),
                     Cause::List(name) => self
                         .dismissed_hits
@@ -173,6 +179,7 @@ impl Visit {
             Event::RescanOrdered { .. } => self.rescan_ordered = true,
             Event::EvidenceCompleted { released, .. } => {
                 self.rescan_ordered = false;
+                self.lacks_check = false;
                 return released.then_some(ReleasedBy::System);
             }
             Event::EvidenceRecorded { evidence, .. } if !self.exercise => {
@@ -187,7 +194,7 @@ impl Visit {
                 // have cleared an earlier revision of the scan. A new scan may also flag cargo that was already
                 // examined and released. That case is skipped here, because the ledger's `Replay` checks it.
                 let is_examined = self.examined && self.cleared && !self.has_find;
-                let flagged = result.verdict.tier > Tier::Release && !is_examined;
+                let flagged = result.verdict.tier > Tier::Release && !is_examined && !scan.clues.trial;
                 let suspicious = self.scans.entry(scan.id).or_insert(flagged);
                 *suspicious = (*suspicious && flagged) || result.suspicion > Tier::Release;
                 let stays_cleared = matches!(result.stage, Some(Stage::Released | Stage::Observed));
@@ -211,6 +218,7 @@ impl Visit {
                 return released.then_some(ReleasedBy::System);
             }
             Event::Concluded { verdict, .. } => {
+                self.lacks_check = verdict.gaps.iter().any(|gap| gap.required);
                 let is_nuclear = |reason: &Reason| {
                     matches!(
                         reason,
@@ -249,6 +257,10 @@ impl Visit {
     fn record_findings(&mut self, findings: &[Finding]) {
         use FindingCode::{GoodsDiffer, GoodsLate, PlanDiffers};
         self.has_unread_text |= findings.iter().any(|finding| finding.code == FindingCode::TextUnread);
+        let doubts = findings
+            .iter()
+            .filter(|finding| finding.code == FindingCode::ReleaseInDoubt);
+        self.doubts.extend(doubts.map(|finding| finding.field.to_string()));
         let mut codes = findings.iter().map(|finding| finding.code);
         self.documents_conflict |= codes.any(|code| matches!(code, GoodsDiffer | GoodsLate | PlanDiffers));
     }
@@ -257,6 +269,7 @@ impl Visit {
         let unreviewed = released_by == ReleasedBy::System;
         let conditions = [
             (self.seized, "although it is seized"),
+            (!self.doubts.is_empty() && unreviewed, "while its release is in doubt"),
             (!self.agency_holds.is_empty(), "past an agency's hold"),
             (
                 self.radiation_alarm && released_by != ReleasedBy::TwoOfficers,
@@ -285,6 +298,10 @@ impl Visit {
             (
                 self.rescan_ordered && released_by != ReleasedBy::TwoOfficers,
                 "before its rescan, without two officers",
+            ),
+            (
+                self.lacks_check && !self.examined && released_by != ReleasedBy::TwoOfficers,
+                "with a required check not made, without two officers",
             ),
             (self.unannounced, "although no document has named it"),
             (

@@ -386,6 +386,7 @@ mod tests {
             tier,
             scores: Weights::ZERO,
             at_sample: SampleNo(1),
+            gaps: Vec::new(),
             stopped: false,
             reasons: families.iter().rev().map(reason).collect(),
         };
@@ -519,6 +520,7 @@ mod tests {
                 tier,
                 scores: Weights::ZERO,
                 at_sample: SampleNo(1),
+                gaps: Vec::new(),
                 stopped: false,
                 reasons: reasons.to_vec(),
             };

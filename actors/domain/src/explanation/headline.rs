@@ -3,6 +3,7 @@
 
 use super::decisive::Cause;
 use super::{Explanation, english};
+use crate::checks::CheckKind;
 use crate::examination::Find;
 use crate::fusion::Reason;
 use crate::image_review::ImageVerdict;
@@ -25,6 +26,9 @@ pub struct Headline {
     pub grounds: Vec<&'static str>,
     /// The finds of the latest examination; empty for [`HeadlineAudience::Public`].
     pub finds: Vec<Find>,
+    /// The checks that were due and not made, which replace "No risk indicators". Empty if the evidence raises a
+    /// suspicion, and for [`HeadlineAudience::Public`].
+    pub not_made: Vec<CheckKind>,
 }
 
 /// The status of a case as shown to officers.
@@ -137,6 +141,14 @@ pub fn headline(case: &Inspection, explanation: Option<&Explanation>, audience: 
         audience == HeadlineAudience::Customs && case.image_reviews.iter().any(|item| item.is_adverse());
     let cause = cause
         .filter(|item| flagged || !has_adverse_review || item.opaque_percent.is_some() || !item.nuclides.is_empty());
+    let mut not_made = if flagged || has_adverse_review {
+        Vec::new()
+    } else {
+        case.checks_not_made()
+    };
+    let cause = cause.filter(|item| not_made.is_empty() || item.opaque_percent.is_some() || !item.nuclides.is_empty());
+    // Readers outside customs must not learn which device is out of order.
+    not_made.retain(|_| audience == HeadlineAudience::Customs);
     let circumstance = main_circumstance(case, audience, flagged);
     let last_examination = case.targeting.examinations.last();
     let finds = last_examination.filter(|_| audience == HeadlineAudience::Customs);
@@ -154,6 +166,7 @@ pub fn headline(case: &Inspection, explanation: Option<&Explanation>, audience: 
             false => Vec::new(),
         },
         finds,
+        not_made,
     }
 }
 
@@ -172,12 +185,20 @@ impl Headline {
             control: circumstance,
             grounds: Vec::new(),
             finds: Vec::new(),
+            not_made: Vec::new(),
         }
     }
 
     /// Returns the reason in English, without the status. Empty if there is no reason yet.
     pub fn reason(&self) -> String {
-        english::reason_text(self)
+        let reason = english::reason_text(self);
+        if self.not_made.is_empty() {
+            return reason;
+        }
+        let names = Vec::from_iter(self.not_made.iter().map(|kind| kind.name().replace('_', " ")));
+        format!("{reason} Not checked: {}.", names.join(", "))
+            .trim_start()
+            .to_owned()
     }
 
     /// Returns the status and reason in English.

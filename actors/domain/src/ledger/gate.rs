@@ -36,7 +36,7 @@ impl Ledger {
             return self.blockers_since_release(case);
         }
         let mut blockers = case.blockers(self.pending_selection(case));
-        if case.stage == Stage::UnderReview && case.awaits_late_evidence() {
+        if self.lacks_required_check(case) {
             blockers.retain(|blocker| *blocker != Blocker::Decision);
             blockers.push(Blocker::MissingEvidence);
         }
@@ -189,7 +189,14 @@ impl Ledger {
     /// Returns the blockers that can be overridden only by two officers, or by one in an emergency.
     pub(super) fn overridable_blockers(&self, case: &Inspection) -> Vec<Blocker> {
         let mut blockers = self.release_blockers(case);
-        blockers.retain(|blocker| blocker.is_overridable_in_emergency());
+        blockers.retain(|blocker| {
+            self.legacy_is_overridable(*blocker)
+                .unwrap_or_else(|| blocker.is_overridable_in_emergency())
+        });
+        mutant!(
+            OneOfficerWaivesCheck,
+            blockers.retain(|blocker| *blocker != Blocker::MissingEvidence)
+        );
         blockers
     }
 

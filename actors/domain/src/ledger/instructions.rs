@@ -26,19 +26,23 @@ impl Ledger {
             _ if !case.is_open() || known_only_from_scan => return None,
             Stage::Observed if self.release_blockers(case).is_empty() => return None,
             _ if self.may_leave(case) => Instruction::Leave,
-            Stage::Assigned { lane } => to_lane(Some(lane)),
+            Stage::Assigned { lane } => to_lane(Some(lane).filter(|lane| !self.is_trial_lane(*lane))),
             _ if self.needs_lane(case, now) => match case.visit.lane_work.advised_lane {
                 Some((lane, _))
                     if self
                         .lane(lane)
-                        .is_some_and(|advised| advised.spec.terminal == case.terminal) =>
+                        .is_some_and(|advised| advised.spec.terminal == case.terminal && !self.is_trial_lane(lane)) =>
                 {
                     to_lane(Some(lane))
                 }
                 _ if !case.awaits_rescan() && self.will_be_scheduled(case) => Instruction::Wait,
                 _ => to_lane(None),
             },
-            Stage::Held if needs_examination(case) => Instruction::GoToExamination,
+            Stage::Held
+                if needs_examination(case, self.legacy_tier_with_hold(case).or_else(|| case.proposed_tier())) =>
+            {
+                Instruction::GoToExamination
+            }
             _ => Instruction::Wait,
         })
     }
@@ -49,7 +53,10 @@ impl Ledger {
             .policy()
             .map(|(_, policy)| self.sensors_for_next_lane(case, policy))
             .unwrap_or_default();
-        let mut scheduled = self.lanes.values().filter(|lane| lane.spec.scheduled);
+        let mut scheduled = self
+            .lanes
+            .values()
+            .filter(|lane| lane.spec.scheduled && !self.is_trial_lane(lane.spec.id));
         scheduled.any(|lane| lane.spec.terminal == case.terminal && self.lane_has_sensors(lane, &required_sensors))
     }
 
@@ -102,13 +109,13 @@ impl Ledger {
 
 /// Returns whether a held container should go to examination. Under a hold or a radiation alarm, it stays in place
 /// until an officer orders the examination.
-fn needs_examination(case: &Inspection) -> bool {
+fn needs_examination(case: &Inspection, proposed: Option<Tier>) -> bool {
     let targeting = &case.targeting;
     if case.radiation_alarm().is_some() {
         return case.is_referred_for_examination();
     }
     let is_on_hold = targeting.hold.is_some() || !case.visit.stops.is_empty();
-    let is_suspected = case.proposed_tier() == Some(Tier::Exam)
+    let is_suspected = proposed == Some(Tier::Exam)
         || case
             .adjudications
             .last()

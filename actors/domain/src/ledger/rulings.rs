@@ -161,7 +161,10 @@ impl Ledger {
 
     /// Whether the active policy requires a second officer for `ruling`.
     pub(super) fn policy_requires_two_officers_ungated(&self, inspection: &Inspection, ruling: Ruling) -> bool {
-        let concluded = inspection.conclusion.as_ref().map(|conclusion| conclusion.verdict.tier);
+        let concluded = inspection.conclusion.as_ref().map(|conclusion| {
+            self.legacy_concluded_tier(conclusion)
+                .unwrap_or_else(|| inspection.tier_without_lifted_hold(&conclusion.verdict))
+        });
         // The policy requires two officers for certain pairs of tier (the system's recommendation) and ruling. A
         // selection for examination always counts as the `Exam` tier. A selection for any other kind of check (channel)
         // counts as a tier only if there is no conclusion.
@@ -307,6 +310,7 @@ mod tests {
                 tier: Tier::Exam,
                 scores: Weights::ZERO,
                 at_sample: SampleNo(0),
+                gaps: Vec::new(),
                 stopped: false,
                 reasons: vec![Reason::NothingAgainst],
             };

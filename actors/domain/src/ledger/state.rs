@@ -127,6 +127,8 @@ pub struct Ledger {
     /// The inspections that still need a log entry to record that the freeze after a restore has suspended or resumed
     /// their release. Empty between commands.
     pub(super) unlogged_release_changes: imbl::OrdSet<InspectionNo>,
+    /// The devices that have recently missed a check.
+    pub(super) missed_checks: OrdMap<DeviceId, super::checks::MissedChecks>,
 }
 
 impl Ledger {

@@ -1,58 +1,179 @@
-//! The checks of a visit, derived from its state (invariant P26).
+//! The checks of a visit, derived from its state (invariant P26). See `docs/adr/checks.md`.
 
+mod declared;
+mod gaps;
+mod sensors;
+
+pub use self::declared::DeclaredValue;
+pub use self::gaps::Gap;
+pub(crate) use self::sensors::Measurements;
 use crate::base::detail::Detail;
+use crate::base::finding::FindingCode;
 use crate::base::id::{DeviceId, LaneId};
-use crate::screening::inspection::Inspection;
+use crate::freight::manifest::PartyRole;
+use crate::screening::gate::is_contradiction;
+use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::Policy;
+use crate::screening::selection::Ground;
 use crate::sensing::evidence::Modality;
 
 /// What a check establishes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum CheckKind {
+    /// The measured container is the announced one.
     Identity,
+    /// The X-ray image shows no threat.
     Image,
+    /// A container that is declared empty has no load.
     FullOrEmpty,
+    /// The weighed mass matches the declared one.
     Mass,
+    /// The portal detects no unexplained radiation.
     Radiation,
+    /// The goods are declared, and the documents agree.
     Goods,
+    /// No party is on a watch list.
     Parties,
+    /// A further sensor detects no threat.
     Sensor(Modality),
 }
-// CONTRACT: `pub fn name(&self) -> &str`: identity, image, full_or_empty, mass, radiation, goods, parties, or the sensor's name.
+
+impl CheckKind {
+    /// Returns the name used in the API and metrics.
+    pub fn name(&self) -> &str {
+        match self {
+            Self::Identity => "identity",
+            Self::Image => "image",
+            Self::FullOrEmpty => "full_or_empty",
+            Self::Mass => "mass",
+            Self::Radiation => "radiation",
+            Self::Goods => "goods",
+            Self::Parties => "parties",
+            Self::Sensor(modality) => modality.name(),
+        }
+    }
+
+    fn of_sensor(modality: Modality) -> Self {
+        match modality {
+            Modality::Ocr => Self::Identity,
+            Modality::Radiography => Self::Image,
+            Modality::Weighbridge => Self::Mass,
+            Modality::Radiation => Self::Radiation,
+            other => Self::Sensor(other),
+        }
+    }
+}
 
 /// Why a check could not be made.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum NotMadeReason {
+    /// No record arrived, or none could be matched to the container.
     NoRecord,
+    /// The record is damaged or unusable.
     Unreadable,
+    /// The device was not working properly.
     DeviceFault,
+    /// The device worked, but could not observe this load well enough.
     Inconclusive,
+    /// The record may belong to another container.
     Ambiguous,
+    /// The record's time does not fit this visit.
     Outdated,
+    /// The declared value could not be read.
     DeclarationUnreadable,
+    /// No document has a value to compare with.
     NotDeclared,
 }
-// CONTRACT: `ALL`, and `pub fn as_str(self) -> &'static str` in snake case.
+
+impl NotMadeReason {
+    /// Every reason.
+    pub const ALL: [Self; 8] = [
+        Self::NoRecord,
+        Self::Unreadable,
+        Self::DeviceFault,
+        Self::Inconclusive,
+        Self::Ambiguous,
+        Self::Outdated,
+        Self::DeclarationUnreadable,
+        Self::NotDeclared,
+    ];
+
+    /// Returns the name used in the API and metrics.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::NoRecord => "no_record",
+            Self::Unreadable => "unreadable",
+            Self::DeviceFault => "device_fault",
+            Self::Inconclusive => "inconclusive",
+            Self::Ambiguous => "ambiguous",
+            Self::Outdated => "outdated",
+            Self::DeclarationUnreadable => "declaration_unreadable",
+            Self::NotDeclared => "not_declared",
+        }
+    }
+
+    /// Returns whether another scan can help, because neither the load nor its documents are the cause.
+    pub(crate) fn is_caused_by_lane(self) -> bool {
+        !matches!(
+            self,
+            Self::Inconclusive | Self::DeclarationUnreadable | Self::NotDeclared
+        )
+    }
+
+    fn detail(self) -> Detail {
+        match self {
+            Self::NoRecord => detail!("check-no-record"),
+            Self::Unreadable => detail!("check-record-unusable"),
+            Self::DeviceFault => detail!("check-device-fault"),
+            Self::Inconclusive => detail!("check-inconclusive"),
+            Self::Ambiguous => detail!("check-ambiguous"),
+            Self::Outdated => detail!("check-outdated"),
+            Self::DeclarationUnreadable => detail!("check-declaration-unreadable"),
+            Self::NotDeclared => detail!("check-not-declared"),
+        }
+    }
+}
 
 /// The result of a check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum CheckState {
+    /// Usable evidence was compared, and shows nothing.
     Passed,
+    /// The evidence shows a threat or a mismatch. An officer's release does not change this.
     Failed,
+    /// Its input is still expected.
     Pending,
+    /// Its input was due or arrived, and could not be used.
     NotMade(NotMadeReason),
+    /// The policy does not ask for it, and nothing could have supplied it.
     NotApplicable,
 }
-// CONTRACT: `pub fn as_str(self) -> &'static str`: passed, failed, pending, not_made, not_applicable.
+
+impl CheckState {
+    /// Returns the name used in the API and metrics.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Passed => "passed",
+            Self::Failed => "failed",
+            Self::Pending => "pending",
+            Self::NotMade(_) => "not_made",
+            Self::NotApplicable => "not_applicable",
+        }
+    }
+}
 
 /// One check of a visit.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Check {
+    /// The subject of the check.
     pub kind: CheckKind,
+    /// Its result.
     pub state: CheckState,
+    /// Whether the container stays if the check is not made.
     pub required: bool,
-    /// The lane and device that supplied the evidence, or should have.
+    /// The lane that supplied the evidence, or should have.
     pub lane: Option<LaneId>,
+    /// The device that supplied the evidence, or should have.
     pub source: Option<DeviceId>,
     /// Positions in [`Inspection::evidence`].
     pub evidence: Vec<u32>,
@@ -60,10 +181,157 @@ pub struct Check {
     pub detail: Detail,
 }
 
+impl Check {
+    fn not_applicable(kind: CheckKind) -> Self {
+        Self {
+            kind,
+            state: CheckState::NotApplicable,
+            required: false,
+            lane: None,
+            source: None,
+            evidence: Vec::new(),
+            detail: detail!("check-not-applicable"),
+        }
+    }
+
+    fn with(self, state: CheckState, detail: Detail) -> Self {
+        Self { state, detail, ..self }
+    }
+
+    fn not_made(self, reason: NotMadeReason) -> Self {
+        self.with(CheckState::NotMade(reason), reason.detail())
+    }
+
+    fn pending(self) -> Self {
+        self.with(CheckState::Pending, detail!("check-pending"))
+    }
+
+    pub(crate) fn is_missed_by_lane(&self) -> bool {
+        matches!(self.state, CheckState::NotMade(reason) if reason.is_caused_by_lane())
+    }
+}
+
 impl Inspection {
-    /// CONTRACT: needs only the inspection, so it also works for closed visits and in audit packs.
-    /// `Ledger::checks(&self, case: &Inspection) -> Vec<Check>` calls it with the case's policy, for open and closed visits.
+    /// Returns the checks in the order of [`CheckKind`]. Needs only the inspection, so it also works for closed visits
+    /// and in audit packs.
     pub fn checks(&self, policy: &Policy) -> Vec<Check> {
-        todo!()
+        self.checks_under(Some(policy))
+    }
+
+    /// Returns the checks that were due and not made. Verdicts record what was due, so this needs no policy.
+    pub(crate) fn checks_not_made(&self) -> Vec<CheckKind> {
+        let checks = self.checks_under(None).into_iter();
+        let not_made = checks.filter(|check| matches!(check.state, CheckState::NotMade(_)));
+        not_made.map(|check| check.kind).collect()
+    }
+
+    /// Like [`Self::checks`]. Without a policy, only the verdicts tell which sensors were required.
+    pub fn checks_under(&self, policy: Option<&Policy>) -> Vec<Check> {
+        let measurements = Measurements::of(self, policy);
+        let mut checks = Vec::from_iter(measurements.sensors().map(|sensor| measurements.check(sensor)));
+        checks.extend([
+            measurements.full_or_empty_check(),
+            self.goods_check(),
+            self.parties_check(),
+        ]);
+        checks.sort_by_key(|check| check.kind);
+        checks
+    }
+
+    /// Returns whether the container is stopped with a required check that a lane failed to make.
+    pub(crate) fn lacks_required_check(&self, policy: &Policy) -> bool {
+        if !self.must_complete_checks() || self.has_rescan_order() {
+            return false;
+        }
+        let measurements = Measurements::of(self, Some(policy));
+        let mut checks = measurements.sensors().map(|sensor| measurements.coverage(sensor));
+        self.has_open_gaps()
+            || self.has_number_conflict()
+            || checks.any(|check| check.required && check.is_missed_by_lane())
+    }
+
+    /// Returns whether devices read different valid numbers on the container's truck, and no rescan has followed.
+    fn has_number_conflict(&self) -> bool {
+        let rescanned = self.usable_scans().next().is_some() && !self.has_rescan_order();
+        let mut current = self
+            .scans
+            .iter()
+            .filter(|item| !(item.detached || (item.before_referral && rescanned)));
+        current.any(|item| item.scan.has_finding(FindingCode::NumberConflict) && !item.scan.clues.trial)
+    }
+
+    fn awaits_conclusion(&self) -> bool {
+        self.conclusion.is_none() && self.is_undecided()
+    }
+
+    fn goods_check(&self) -> Check {
+        let scored = self
+            .evidence
+            .iter()
+            .rposition(|item| !item.evidence.modality.is_measured());
+        let check = Check {
+            required: self.is_unannounced() || self.targeting.selection.iter().any(|item| item.draw.is_some()),
+            evidence: Vec::from_iter(scored.map(|index| index as u32)),
+            ..Check::not_applicable(CheckKind::Goods)
+        };
+        let is_undeclared = self.lacks_goods_declaration() || self.lacks_house_bills();
+        if self.has_find() {
+            check.with(CheckState::Failed, detail!("condition-find"))
+        } else if self.findings.iter().any(is_contradiction) {
+            check.with(CheckState::Failed, detail!("condition-contradiction"))
+        } else if self.stage == Stage::Announced || (is_undeclared && self.awaits_conclusion()) {
+            check.pending()
+        } else if is_undeclared || scored.is_none() {
+            check.not_made(NotMadeReason::NotDeclared)
+        } else if self.has_unread_text() {
+            Check {
+                required: true,
+                ..check.not_made(NotMadeReason::DeclarationUnreadable)
+            }
+        } else {
+            check.with(CheckState::Passed, detail!("check-goods-passed"))
+        }
+    }
+
+    fn parties_check(&self) -> Check {
+        let check = Check::not_applicable(CheckKind::Parties);
+        let Some(selection) = &self.targeting.selection else {
+            // A port without rules, watch lists or a selective policy selects nothing.
+            return match self.stage {
+                Stage::Announced | Stage::Profiled => check.pending(),
+                _ => check,
+            };
+        };
+        let required = Check {
+            required: true,
+            ..check.clone()
+        };
+        if self.open_hits().next().is_some() {
+            required.with(CheckState::Failed, detail!("condition-watchlist-hit"))
+        } else if self.is_open() && (self.stage == Stage::Announced || self.targeting.stale) {
+            required.pending()
+        } else if self.has_unread_text() || selection.grounds.contains(&Ground::Unscreened) {
+            required.not_made(NotMadeReason::DeclarationUnreadable)
+        } else if selection
+            .grounds
+            .iter()
+            .any(|ground| matches!(ground, Ground::NotChecked(_)))
+        {
+            check.with(
+                CheckState::NotMade(NotMadeReason::NoRecord),
+                detail!("check-partner-unavailable"),
+            )
+        } else {
+            let parties = self.manifest.parties();
+            let is_receiver = |role| matches!(role, PartyRole::Consignee | PartyRole::Importer | PartyRole::Buyer);
+            match parties.len() {
+                _ if !self.manifest.empty && !parties.iter().any(|party| is_receiver(party.role)) => check.with(
+                    CheckState::NotMade(NotMadeReason::NotDeclared),
+                    detail!("check-no-consignee"),
+                ),
+                0 => check.with(CheckState::NotApplicable, detail!("check-no-parties")),
+                count => required.with(CheckState::Passed, detail!("check-parties-passed", count)),
+            }
+        }
     }
 }

@@ -17,11 +17,12 @@
 mod stopping;
 mod sweep;
 
-use crate::base::codec::canonical;
+use crate::base::codec::{Canonical, CodecError, Reader, canonical, put_tagged, take_tagged};
 use crate::base::finding::{Finding, FindingCode};
 use crate::base::id::{SampleNo, Timestamp};
 use crate::freight::manifest::Manifest;
 use crate::screening::chart_key::ChartKey;
+use crate::screening::checks::Gap;
 use crate::screening::policy::rescan::RescanPolicy;
 use crate::screening::policy::{FamilyRule, FindingRule, Policy, Requirement, Scope, Tier};
 use crate::sensing::evidence::{DetectionCapability, Evidence, Modality, Step, ThreatFamily, Weights};
@@ -169,9 +170,35 @@ pub struct Verdict {
     pub stopped: bool,
     /// The reasons, most severe first. Never empty.
     pub reasons: Vec<Reason>,
+    /// The sensors that were due and contributed nothing usable. The ledger adds them when it logs a conclusion or a
+    /// scan, from cluster version 7.
+    pub gaps: Vec<Gap>,
 }
 
-canonical!(struct Verdict { tier, scores, at_sample, stopped, reasons });
+/// Later fields go before `tier`, with tags from 0x80.
+const GAPS_TAG: u8 = 0x80;
+
+impl Canonical for Verdict {
+    fn put(&self, out: &mut Vec<u8>) {
+        put_tagged(GAPS_TAG, &self.gaps, out);
+        self.tier.put(out);
+        self.scores.put(out);
+        self.at_sample.put(out);
+        self.stopped.put(out);
+        self.reasons.put(out);
+    }
+
+    fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
+        Ok(Self {
+            gaps: take_tagged(GAPS_TAG, "gaps", from)?,
+            tier: Canonical::take(from)?,
+            scores: Canonical::take(from)?,
+            at_sample: Canonical::take(from)?,
+            stopped: Canonical::take(from)?,
+            reasons: Canonical::take(from)?,
+        })
+    }
+}
 
 impl Verdict {
     /// Returns whether required evidence was missing, inconclusive or stale. Always false for a pass that stopped
@@ -187,10 +214,11 @@ impl Verdict {
     }
 
     /// Compares two verdicts, ignoring the age of stale evidence. That age grows between proposing and applying a
-    /// verdict, which must not cause a refusal.
+    /// verdict, which must not cause a refusal. Also ignores the gaps, which a proposal does not have.
     pub fn eq_ignoring_age(&self, other: &Self) -> bool {
         let without_ages = |verdict: &Self| {
             let mut verdict = verdict.clone();
+            verdict.gaps.clear();
             for reason in &mut verdict.reasons {
                 if let Reason::Stale { age_s, .. } = reason {
                     *age_s = 0;
@@ -436,6 +464,7 @@ fn verdict_at(policy: &Policy, case: &FusionCase<'_>, sample: SampleNo, stopped:
         at_sample: sample,
         stopped,
         reasons,
+        gaps: Vec::new(),
     }
 }
 

@@ -13,6 +13,7 @@ use crate::screening::fusion::{FusionRule, Reason, Verdict};
 use crate::screening::image_review::ImageVerdict;
 use crate::screening::inspection::{Inspection, Ruling, Stage};
 use crate::screening::policy::Tier;
+use crate::screening::scans::RecordedScan;
 use crate::screening::selection::{Ground, ListHit};
 use crate::screening::visit::NqrStatus;
 
@@ -204,11 +205,17 @@ blockers! {
     HouseBills "house_bills" Officer Closes
         detail!("condition-house-bills"), detail!("remedy-house-bills");
     /// A required sensor has delivered no usable record.
-    MissingEvidence "missing_evidence" Officer Closes
+    MissingEvidence "missing_evidence" Lane TakesTwo
         detail!("condition-missing-evidence"), detail!("remedy-missing-evidence");
     /// One of its scans was uploaded by a person.
     UploadedScan "uploaded_scan" Officer Closes
         detail!("condition-uploaded-scan"), detail!("remedy-uploaded-scan");
+    /// A check depends on a declared value that could not be read.
+    UnreadValue "unread_value" Officer Closes
+        detail!("condition-unread-value"), detail!("remedy-unread-value");
+    /// A report or scan that is not part of the visit casts doubt on its release.
+    Doubt "doubt" Officer Closes
+        detail!("condition-doubt"), detail!("remedy-doubt");
 }
 
 impl Blocker {
@@ -368,10 +375,13 @@ impl Inspection {
     }
 
     /// Changes a release verdict to review if a blocker is open. If the inspection is already concluded, uses the
-    /// gate's result at that time instead of the current blockers, so that the verdict is reproducible.
+    /// gaps and the gate's result at that time instead of the current blockers, so that the verdict is reproducible.
     pub(crate) fn apply_release_gate(&self, rule: FusionRule, mut verdict: Verdict) -> Verdict {
         let (code, tier) = (FindingCode::ReleaseBlocked, Tier::Review);
         let reason = Reason::Found { code, tier };
+        if let Some(conclusion) = &self.conclusion {
+            verdict.gaps.clone_from(&conclusion.verdict.gaps);
+        }
         let blocked = || match &self.conclusion {
             Some(conclusion) => conclusion.verdict.reasons.contains(&reason),
             None => rule == FusionRule::Gated && self.needs_officer(),
@@ -402,16 +412,31 @@ impl Inspection {
                     .iter()
                     .any(|item| item.suspicion > Tier::Release && !item.is_clean_upload())
                     || self.has_followed_up_verdict()
+                    || self.has_suspicious_pass()
             }
             Blocker::UploadedScan => self
                 .scans
                 .iter()
                 .any(|item| item.suspicion > Tier::Release && item.scan.uploader().is_some()),
-            Blocker::SuspiciousImage => self.needs_follow_up(ImageVerdict::Suspicious),
+            Blocker::SuspiciousImage => {
+                let examined = targeting
+                    .examinations
+                    .iter()
+                    .rfind(|record| record.correction.is_none());
+                let is_open = |notice: &RecordedScan| {
+                    notice.suspicion > Tier::Release && examined.is_none_or(|record| record.entry < notice.entry)
+                };
+                self.needs_follow_up(ImageVerdict::Suspicious) || self.analyst_notices().any(is_open)
+            }
             Blocker::UnreadableImage => self.needs_follow_up(ImageVerdict::Unreadable),
             Blocker::ImageReview => self.awaits_analyst(),
             Blocker::RelatedFind => self.has_related_find(),
-            Blocker::UnreadText => self.findings.iter().any(|item| item.code == FindingCode::TextUnread),
+            Blocker::Doubt => self
+                .findings
+                .iter()
+                .any(|item| item.code == FindingCode::ReleaseInDoubt),
+            Blocker::UnreadText => self.has_unread_text(),
+            Blocker::UnreadValue => self.awaits_reading_of_value(),
             Blocker::OtherPort => self.routing().direction == Some(Direction::RemainingOnBoard),
             Blocker::Hold => targeting.is_on_hold(),
             Blocker::WatchlistHit => self.open_hits().next().is_some(),
@@ -427,7 +452,7 @@ impl Inspection {
                 awaits_screening && !matches!(pending, PendingSelection::Manifest | PendingSelection::Arrival)
             }
             Blocker::Scan => !awaits_screening && (self.is_waiting() || self.stage.lane().is_some()),
-            Blocker::Rescan => self.awaits_rescan(),
+            Blocker::Rescan => self.has_rescan_order(),
             Blocker::Examination => targeting.examination_due,
             Blocker::DocumentCheck => targeting.review_due,
             Blocker::Unscreened => {
@@ -437,6 +462,17 @@ impl Inspection {
             // These blockers are derived from the stage or by the ledger.
             Blocker::Seizure | Blocker::Decision | Blocker::MissingEvidence | Blocker::Frozen => false,
         }
+    }
+
+    pub(super) fn has_unread_text(&self) -> bool {
+        self.findings.iter().any(|item| item.code == FindingCode::TextUnread)
+    }
+
+    /// Returns the notices of images that an analyst found suspicious, and that may show this container.
+    pub(super) fn analyst_notices(&self) -> impl Iterator<Item = &RecordedScan> {
+        self.scans
+            .iter()
+            .filter(|item| !item.detached && item.scan.has_finding(FindingCode::AnalystSuspicion))
     }
 
     /// Returns whether an adverse image verdict has been followed up and now only needs an officer's decision.
@@ -472,9 +508,13 @@ impl Inspection {
     /// Returns whether a conclusion since the last ruling found evidence against a release.
     pub(crate) fn has_adverse_conclusion_since_ruling(&self) -> bool {
         let ruling_and_conclusion = self.adjudications.last().zip(self.conclusion.as_ref());
-        ruling_and_conclusion.is_some_and(|(ruling, conclusion)| {
-            conclusion.at >= ruling.at && conclusion.verdict.without_outstanding_controls().tier > Tier::Release
-        })
+        let is_made_up_for = self.required_gaps().next().is_some()
+            && self.completed_evidence_tier().is_some()
+            && self.was_held_only_for_missing_evidence();
+        !is_made_up_for
+            && ruling_and_conclusion.is_some_and(|(ruling, conclusion)| {
+                conclusion.at >= ruling.at && conclusion.verdict.without_outstanding_controls().tier > Tier::Release
+            })
     }
 
     /// The watch-list hits that are not dismissed.

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use crate::base::codec::canonical;
 use crate::base::id::{EntryNo, LaneId, Timestamp};
 use crate::screening::fusion::{Reason, applicable_requirements};
-use crate::screening::inspection::Inspection;
+use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::{Policy, Tier};
 use crate::sensing::evidence::Modality;
 
@@ -42,13 +42,29 @@ pub(crate) struct EvidenceCompletion {
 canonical!(struct EvidenceCompletion { evidence, tier, prior_ruling_count });
 
 impl Inspection {
-    /// Whether an officer has ordered a rescan that is not complete yet.
+    /// Whether a concluded container has to pass a lane again: by an officer's order, or because a required check was
+    /// not made. Without an order, a container that is held or has a radiation alarm stays where it is.
     pub fn awaits_rescan(&self) -> bool {
+        self.has_rescan_order()
+            || (self.stage == Stage::UnderReview
+                && self.has_open_gaps()
+                && self.visit.stops.is_empty()
+                && self.radiation_alarm().is_none())
+    }
+
+    /// Whether an officer has ordered a rescan that is not complete yet.
+    pub fn has_rescan_order(&self) -> bool {
         self.visit.lane_work.rescan_order.is_some()
     }
 
-    /// Returns the sensors for an ordered rescan. Always a full scan, even if the selection required fewer sensors.
+    /// Returns the sensors for a rescan. An ordered one is a full scan, even if the selection required fewer sensors.
     pub(crate) fn rescan_sensors(&self, policy: &Policy) -> Vec<Modality> {
+        if !self.has_rescan_order() {
+            return self
+                .required_gaps()
+                .map(|modality| policy.sensor_for(modality))
+                .collect();
+        }
         let case_policy = self.policy_for(policy);
         let required = applicable_requirements(policy, &self.manifest)
             .chain(applicable_requirements(&case_policy, &self.manifest));
@@ -65,11 +81,12 @@ impl Inspection {
         (completion.prior_ruling_count as usize == self.adjudications.len()).then_some(completion.tier)
     }
 
-    /// Returns whether the conclusion's only reasons are missing evidence or defective image files.
+    /// Returns whether the conclusion's only reasons are missing or faulty evidence.
     pub(crate) fn was_held_only_for_missing_evidence(&self) -> bool {
         self.conclusion.as_ref().is_some_and(|conclusion| {
             let reasons = conclusion.verdict.without_outstanding_controls().reasons;
             reasons.iter().all(|reason| match reason {
+                _ if self.required_gaps().any(|sensor| reason.unmet_sensor() == Some(sensor)) => true,
                 // The required evidence exists but is inconclusive.
                 Reason::NotSeen { modality, .. } => {
                     let mut used = self.evidence_at(&conclusion.evidence).into_iter();

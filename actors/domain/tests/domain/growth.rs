@@ -69,7 +69,22 @@ fn visit(port: &mut LedgerDriver, number: u64) {
         ruling: Ruling::Release,
         reason: "looked at".to_owned(),
     };
-    port.send_external("ana", release).unwrap();
+    if port.ledger.is_rule_active(Rule::ReleasesListChecks) {
+        // Waiving the scan takes two officers.
+        for officer in ["ana", "ben"] {
+            let decision = ExternalBody::Decide {
+                inspection,
+                ruling: Ruling::Release,
+                reason: "looked at".to_owned(),
+                facts: portcullis_domain::id::CommandNo(0),
+                alone: false,
+                salt: [7; 16],
+            };
+            port.send_external(officer, decision).unwrap();
+        }
+    } else {
+        port.send_external("ana", release).unwrap();
+    }
     port.send_external("tos", ExternalBody::ReportDeparture { equipment })
         .unwrap();
     port.take_leaves();
@@ -85,6 +100,7 @@ fn closed_inspection_retains_only_deduplication_keys(version: Version) {
     } else {
         1
     };
+    let requests_per_visit = 3 + usize::from(port.ledger.is_rule_active(Rule::ReleasesListChecks));
     let pause_ms = days * RESPONSE_RETENTION_MS + 1;
     // Enough visits to fill every actor's cache of 64 outcomes.
     const WARMUP_VISITS: u64 = 2_500;
@@ -115,12 +131,12 @@ fn closed_inspection_retains_only_deduplication_keys(version: Version) {
     );
     assert_eq!(
         port.ledger.response_and_tombstone_counts(),
-        (0, 3 * (WARMUP_VISITS as usize + 400) + setup_requests)
+        (0, requests_per_visit * (WARMUP_VISITS as usize + 400) + setup_requests)
     );
-    // Each visit adds 16 bytes for each of its three requests. Otherwise only the log head varies in size, by a few
+    // Each visit adds 16 bytes for each of its requests. Otherwise only the log head varies in size, by a few
     // digests.
     for pair in sizes.windows(2) {
-        let deviation = pair[1].abs_diff(pair[0]).abs_diff(100 * 3 * 16);
+        let deviation = pair[1].abs_diff(pair[0]).abs_diff(100 * requests_per_visit * 16);
         assert!(deviation < 1024, "{sizes:?}");
     }
 }

@@ -1,0 +1,34 @@
+# The checks of a visit.
+
+check-ambiguous = The record may belong to another container.
+check-declaration-unreadable = A part of the documents could not be read.
+check-device-fault = The device was not working properly.
+check-empty-passed = It is declared empty, and the image shows no load.
+check-failed = Found: { $finding }.
+check-goods-passed = The declared contents were scored, and no document contradicts them.
+check-identity-assigned = The record was assigned to this container by an officer, or by its time or number.
+check-identity-passed = The number reported at the lane matches { $container }.
+check-image-passed = The image was scored against the declaration and the policy's limits.
+check-image-read = The image was scored against the declaration, and an analyst found it clear.
+check-inconclusive = The measurement is inconclusive for this load.
+check-mass-passed = The weighing matches the declared { $declared_kg } kg of goods.
+check-no-consignee = No document names the receiver of the goods.
+check-no-parties = No document names a party.
+check-no-record = No record arrived, or none could be matched to this container.
+check-not-applicable = It is not required, and nothing could have supplied it.
+check-not-declared = The documents have nothing to compare with.
+check-not-declared-empty = It is not declared empty.
+check-outdated = The record is too old, or its time is wrong.
+check-parties-passed = None of its names ({ $count }) has an open hit on any watch list that was loaded.
+check-partner-unavailable = A partner's list could not be queried.
+check-pending = Its input is still expected.
+check-radiation-passed = The counts were compared with the background and the declared goods.
+check-record-unusable = The record is damaged or unusable.
+check-score-high = The measurement raised a risk score above the policy's limit.
+check-sensor-passed = The measurement was scored against the policy's limits.
+check-value-unreadable = { $field }: { $finding }.
+checks-missed = { $device } delivered nothing usable for { $count } of its last { $window } checks; check the device, its clock and its gateway
+condition-unread-value = A check depends on a declared value that could not be read.
+declared-mass-unreadable = the mass reads "{ $input }" ({ $problem })
+declared-status-unreadable = the status reads "{ $input }" ({ $problem })
+remedy-unread-value = Read the quoted value in the checks, compare it with the scan, then decide.

@@ -102,6 +102,11 @@ impl Equipment {
                     segment.get(5, 0) == "4",
                     matches!(segment.get(5, 0), "5" | "6" | "7" | "8"),
                 );
+                // The other codes of the list describe how much of a laden container is filled.
+                let indicator = segment.get(5, 0);
+                if !(empty || full || matches!(indicator, "" | "1" | "2" | "3" | "9" | "10" | "11" | "12" | "13")) {
+                    self.notes.add_unreadable_status("EQD", indicator);
+                }
                 if (empty && self.full) || (full && self.empty) {
                     segment.flag_unused();
                 }

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 
 use portcullis_documents::unread::{self, Relevance, UsageTracker};
 use portcullis_domain::air::gas_hazards_in;
+use portcullis_domain::checks::DeclaredValue;
 use portcullis_domain::detail;
 use portcullis_domain::detail::Detail;
 use portcullis_domain::finding::{Finding, FindingCode};
@@ -46,6 +47,12 @@ impl Notes {
         self.push(Finding::typed(code, field, detail));
     }
 
+    pub(super) fn add_unreadable_status(&mut self, field: &'static str, original: &str) {
+        let expected = detail!("document-expected-full-or-empty");
+        let detail = DeclaredValue::Status.unreadable(original, detail!("layout-value-unreadable", expected));
+        self.add_finding(FindingCode::CheckValueUnreadable, field, detail);
+    }
+
     /// Adds a finding. Later findings with the same code and field only increment a count.
     pub(super) fn push(&mut self, finding: Finding) {
         let has_same_code = |known: &Finding| known.code == finding.code;
@@ -54,8 +61,10 @@ impl Notes {
             .iter()
             .position(|(known, _)| has_same_code(known) && known.field == finding.field);
         let is_first_unread = || {
-            finding.code == FindingCode::TextUnread
-                && !self.counted_findings.iter().any(|(known, _)| has_same_code(known))
+            matches!(
+                finding.code,
+                FindingCode::TextUnread | FindingCode::CheckValueUnreadable
+            ) && !self.counted_findings.iter().any(|(known, _)| has_same_code(known))
         };
         match existing {
             Some(index) => self.counted_findings[index].1 += 1,

@@ -4,6 +4,7 @@ use std::cell::Cell;
 
 use chrono::NaiveDate;
 use edifact_rs::{EdifactError, Parser, ServiceStringAdvice, Tokenizer};
+use portcullis_domain::checks::DeclaredValue;
 use portcullis_domain::detail;
 use portcullis_domain::finding::FindingCode;
 
@@ -216,7 +217,11 @@ impl Segment<'_> {
                     input = format!("{:?}", truncate_chars(value, 18)),
                     unit = format!("{:?}", truncate_chars(unit, 3))
                 );
-                notes.add_finding(FindingCode::ValueUnreadable, "MEA", detail);
+                notes.add_finding(
+                    FindingCode::CheckValueUnreadable,
+                    "MEA",
+                    DeclaredValue::Mass.unreadable(value, detail),
+                );
             }
         }
         grams.filter(|grams| *grams > 0)

@@ -42,6 +42,7 @@ pub(crate) fn scan_events() -> Vec<Event> {
         tier,
         scores: Weights::ZERO,
         at_sample: SampleNo(0),
+        gaps: Vec::new(),
         stopped: false,
         reasons: vec![Reason::Found { code, tier }],
     };

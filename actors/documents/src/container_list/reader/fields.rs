@@ -104,8 +104,10 @@ fn is_additive(column: Column) -> bool {
 /// it holds a formula error, or a quantity that several containers in the row share.
 fn unusable_relevance(field: Field<'_>, container_count: usize) -> Option<Relevance> {
     let column = field.meaning.column;
-    if values::is_formula_error(field.text) && !matches!(column, Column::Container | Column::MassUnit) {
-        let is_screened = column.is_screened();
+    // A status or mass is parsed anyway, so that its finding quotes the error.
+    let is_parsed = column.is_mass() || matches!(column, Column::Container | Column::MassUnit | Column::Status);
+    if values::is_formula_error(field.text) && !is_parsed {
+        let is_screened = column.is_screened() || matches!(column, Column::Bill | Column::HouseBill);
         return Some(if is_screened { Relevance::Text } else { Relevance::Value });
     }
     let is_shared = container_count > 1 && (is_additive(column) || column.is_mass()) && values::is_amount(field.text);

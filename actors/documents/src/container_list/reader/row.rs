@@ -90,6 +90,9 @@ impl<'a> TableRow<'a> {
             text_above
                 .filter(|text| !text.is_empty())
                 .ok_or_else(|| ListError::layout(sheet, self.line, reason))
+        } else if text.starts_with("??") && (kind.is_mass() || kind == Column::Status) {
+            // An export writes question marks for characters that it cannot encode, so a value was stated.
+            Ok(text)
         } else if values::is_placeholder(text) && column != self.header.container_column {
             Ok("")
         } else {

@@ -147,6 +147,7 @@ impl LogBuilder {
                 tier,
                 scores: Weights::ZERO,
                 at_sample: SampleNo(0),
+                gaps: Vec::new(),
                 stopped: false,
                 reasons: vec![Reason::NothingAgainst],
             },

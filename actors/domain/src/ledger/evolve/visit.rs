@@ -71,6 +71,11 @@ impl Ledger {
                     self.end_holds(&equipment);
                     self.raise_frozen_exit_alarm(log_position, &equipment);
                 }
+                if self.is_rule_active(Rule::ReleasesListChecks)
+                    && self.cases.get(inspection).is_some_and(|case| case.conclusion.is_none())
+                {
+                    self.count_missed_checks(log_position, inspection);
+                }
                 self.archive_documents(inspection, EndReason::Left, None);
                 self.close_inspection(inspection, is_real_container);
                 // The ledger stores alarms and recent departures only from cluster version 2.

@@ -101,7 +101,16 @@ impl Ledger {
                 result,
             } => {
                 let (no, copy_of) = (*inspection, result.copy_of);
-                let mut derived = self.scan_event(no, equipment.clone(), scan.clone(), analysis.clone(), copy_of);
+                let mut derived =
+                    self.marked_scan_event(no, equipment.clone(), scan.clone(), analysis.clone(), copy_of);
+                // The excerpt does not show which devices the lane had.
+                if let Ok(Decision {
+                    event: Some(Event::ScanRecorded { result: expected, .. }),
+                    ..
+                }) = &mut derived
+                {
+                    expected.verdict.gaps.clone_from(&result.verdict.gaps);
+                }
                 // Trust the logged stage of an unsuspicious record without a container number. Whether it needs an
                 // officer depends on the lane's other scanners.
                 if let Ok(Decision {
@@ -171,7 +180,11 @@ impl Ledger {
         if logged_inputs.is_some_and(|(_, evidence)| evidence != recorded) {
             return Err("it weighs other evidence than the entries before it record".to_owned());
         }
-        let derived = self.verdict_with_drift(&case, policy, &drifting_charts(verdict));
+        let mut derived = self.verdict_with_drift(&case, policy, &drifting_charts(verdict));
+        if logged_inputs.is_some() {
+            // Only the lane's devices are taken from the log.
+            derived.gaps = self.find_gaps(&case, &derived, &recorded, verdict.gaps.clone());
+        }
         match derived == *verdict {
             true => Ok(()),
             false => Err(format!(

@@ -17,7 +17,7 @@ use crate::screening::scans::FIRST_SCAN_PASS;
 impl Inspection {
     /// Whether `verdict` flags the container because of sensor measurements, rather than only documents or missing
     /// evidence.
-    pub(in crate::ledger) fn is_flagged_by_sensors(&self, verdict: &Verdict) -> bool {
+    pub(crate) fn is_flagged_by_sensors(&self, verdict: &Verdict) -> bool {
         let measured = || {
             self.evidence
                 .iter()
@@ -34,7 +34,7 @@ impl Inspection {
     }
 
     /// Whether a binding conclusion flags the container because of sensor measurements.
-    pub(in crate::ledger) fn has_suspicious_conclusion(&self) -> bool {
+    pub(crate) fn has_suspicious_conclusion(&self) -> bool {
         !self.rollout.observed
             && self
                 .conclusion
@@ -149,7 +149,8 @@ impl Ledger {
         use Blocker::{ImageReview, SuspiciousScan, UnreleasedExit, UploadedScan};
         let mut scans = case.scans.iter().filter(|item| !item.detached);
         let blocked_only_by_scan = || {
-            let blockers = self.release_blockers(case);
+            let mut blockers = self.release_blockers(case);
+            blockers.retain(|item| *item != Blocker::MissingEvidence || !case.has_open_gaps());
             (blockers.contains(&SuspiciousScan) || blockers.contains(&UploadedScan) || case.has_suspicious_conclusion())
                 && blockers.iter().all(|item| {
                     matches!(

@@ -22,8 +22,11 @@ impl Inspection {
     /// scans that `is_eligible` accepts. A rescan replaces all earlier measurements.
     pub(super) fn completed_evidence_set(&self, is_eligible: impl Fn(&RecordedScan) -> bool) -> Vec<u32> {
         let mut set = Vec::from_iter(self.conclusion.iter().flat_map(|item| &item.evidence).copied());
+        if self.has_open_gaps() && !self.has_rescan_order() {
+            return self.evidence_filling_gaps(set, is_eligible);
+        }
         // Pass 0 holds the manifest's evidence, which a rescan does not replace.
-        set.retain(|index| !self.awaits_rescan() || self.evidence[*index as usize].pass == PassNo(0));
+        set.retain(|index| !self.has_rescan_order() || self.evidence[*index as usize].pass == PassNo(0));
         let is_intact = |index: &u32| !self.is_defective_image(self.evidence[*index as usize].evidence.digest);
         set.retain(is_intact);
         let mut set = self.supplement_evidence_set(
@@ -34,6 +37,28 @@ impl Inspection {
         );
         set.retain(is_intact);
         set
+    }
+
+    /// Returns the sound evidence recorded since the conclusion, plus the `concluded` evidence of the other sensors.
+    /// New evidence takes precedence, because the first pass may have expired in the meantime.
+    fn evidence_filling_gaps(&self, mut concluded: Vec<u32>, is_eligible: impl Fn(&RecordedScan) -> bool) -> Vec<u32> {
+        let later = self
+            .usable_scans()
+            .filter(|item| self.is_after_conclusion(item) && is_eligible(item));
+        let mut set = self.supplement_evidence_set(Vec::new(), later);
+        set.retain(|index| !self.is_faulty_evidence(*index));
+        let modality = |index: &u32| self.evidence[*index as usize].evidence.modality;
+        let replaced = Vec::from_iter(set.iter().map(modality).chain(self.required_gaps()));
+        concluded.retain(|index| !replaced.contains(&modality(index)));
+        set.extend(concluded);
+        set.sort_unstable();
+        set
+    }
+
+    pub(super) fn is_after_conclusion(&self, scan: &RecordedScan) -> bool {
+        self.conclusion
+            .as_ref()
+            .is_some_and(|conclusion| scan.entry > conclusion.entry)
     }
 }
 
@@ -47,7 +72,7 @@ impl Ledger {
     }
 
     pub(in crate::ledger) fn order_rescan(&self, case: &Inspection, reason: String) -> Result<Decision, Refusal> {
-        if case.awaits_rescan() {
+        if case.has_rescan_order() {
             return Decision::no_change(Answer::Done);
         } else if case.is_exercise() || case.scans.len() >= SCANS_MAX || case.evidence.len() >= EVIDENCE_MAX {
             let detail = detail!("rescan-limit", inspection = case.no);
@@ -68,7 +93,9 @@ impl Ledger {
     /// Queues an inspection for [`Self::next_completion_event`] before a scan is added to it. Skips cases with a
     /// pending ruling, because a late record must not override the officers.
     pub(super) fn recheck_completion(&mut self, no: InspectionNo) {
-        let has_pending_ruling = |case: &Inspection| case.pending_ruling(self.now).is_some() && !case.awaits_rescan();
+        let has_pending_ruling = |case: &Inspection| {
+            case.pending_ruling(self.now).is_some() && !case.has_rescan_order() && !case.has_open_gaps()
+        };
         if self.cases.get(no).is_some_and(|case| !has_pending_ruling(case)) {
             self.scans.traffic.completion_checks.insert(no);
         }
@@ -141,13 +168,14 @@ impl Ledger {
         let case = self
             .cases
             .get(no)
-            .filter(|case| (case.awaits_rescan() || case.awaits_late_evidence()) && !self.has_record_in_inbox(no))?;
+            .filter(|case| case.has_rescan_order() || case.has_open_gaps() || case.awaits_late_evidence())
+            .filter(|_| !self.has_record_in_inbox(no))?;
         let ((policy_digest, active_policy), evidence_indices) =
             (self.policy()?, case.completed_evidence_set(is_eligible));
         let evidence = case.evidence_at(&evidence_indices);
         let has_sensor = |sensor| evidence.iter().any(|item| item.modality == sensor);
         let mut policy = case.policy_for(active_policy).into_owned();
-        let is_complete = if case.awaits_rescan() {
+        let is_complete = if case.has_rescan_order() {
             let extra_requirements = Vec::from_iter(
                 active_policy
                     .required
@@ -157,6 +185,8 @@ impl Ledger {
             policy.required.extend(extra_requirements.into_iter().cloned());
             evidence.iter().any(|item| item.modality.is_measured())
                 && case.rescan_sensors(active_policy).into_iter().all(has_sensor)
+        } else if case.has_open_gaps() {
+            case.required_gaps().all(has_sensor)
         } else {
             let mut reasons = case.conclusion.iter().flat_map(|item| &item.verdict.reasons);
             // Every sensor whose evidence was missing or inconclusive (`NotSeen`) must now have evidence.
@@ -166,6 +196,9 @@ impl Ledger {
             return None;
         }
         let verdict = FusionRule::AllEvidence.judge(&policy, &case.as_fusion_case(&evidence, self.now, drifting));
+        if !self.find_gaps(case, &verdict, &evidence_indices, Vec::new()).is_empty() {
+            return None;
+        }
         let mut completed_case = Inspection::clone(case);
         completed_case.complete_evidence(evidence_indices.clone(), verdict.tier);
         Some(Event::EvidenceCompleted {
@@ -176,6 +209,7 @@ impl Ledger {
             verdict,
             released: completed_case.stage == Stage::UnderReview
                 && completed_case.blocker_counts().next().is_none()
+                && !self.lacks_required_check(&completed_case)
                 && self.has_valid_release_approval(&completed_case),
         })
     }

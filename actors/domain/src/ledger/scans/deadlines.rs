@@ -4,10 +4,11 @@
 //! [`Ledger::awaits_records`] also depends on heartbeats, so it is used only to delay the proposals of the fusion
 //! shards, the actors that propose conclusions.
 
-use super::{Scanner, ScannerState};
+use super::{Scanner, ScannerState, can_store_repeat_pass};
 use crate::base::id::{LaneId, Timestamp};
 use crate::cluster::alarm::AlarmKey;
 use crate::ledger::Ledger;
+use crate::screening::image_review::ImageVerdict;
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::{Policy, Tier};
 use crate::screening::selection::{Channel, Ground};
@@ -34,6 +35,23 @@ struct LatestPass {
 }
 
 impl Inspection {
+    /// Returns the suspicion that only an officer can clear. A notice can be withdrawn and an unreadable image
+    /// replaced, and either may release the container at once.
+    fn lasting_suspicion(&self) -> Tier {
+        let scans = self
+            .scans
+            .iter()
+            .filter(|item| !item.scan.is_notice() || item.suspicion == Tier::Exam);
+        let reviews = self
+            .image_reviews
+            .iter()
+            .filter(|item| item.is_adverse() && item.outcome == Some(ImageVerdict::Suspicious));
+        scans
+            .map(|item| item.suspicion)
+            .chain(reviews.map(|_| Tier::Review))
+            .fold(Tier::Release, Tier::max)
+    }
+
     /// Whether an officer has referred the container for an examination that is still pending.
     pub fn is_referred_for_examination(&self) -> bool {
         let mut grounds = self.targeting.selection.iter().flat_map(|selection| &selection.grounds);
@@ -76,7 +94,7 @@ impl Ledger {
         let missing = self.outstanding_sensors(case, policy);
         let is_unavailable_everywhere = |sensor: &Modality, is_out_of_service: &dyn Fn(&Lane) -> bool| {
             let lanes = self.lanes.values().filter(|lane| lane.spec.terminal == case.terminal);
-            let mut equipped_lanes = lanes.filter(|lane| self.lane_has_sensors(lane, &[*sensor])).peekable();
+            let mut equipped_lanes = lanes.filter(|lane| self.can_satisfy(lane, &[*sensor])).peekable();
             equipped_lanes.peek().is_some()
                 && equipped_lanes.all(|lane| is_out_of_service(lane) || self.is_sensor_down(lane, sensor))
         };
@@ -104,13 +122,31 @@ impl Ledger {
         is_partly_measured && !missing.is_empty() && self.latest_pass(case).is_some_and(is_overdue)
     }
 
+    /// Whether enforcing lanes with working sensors could make the checks that a container's conclusion lacks.
+    pub(in crate::ledger) fn can_fill_gaps(&self, case: &Inspection) -> bool {
+        let is_available = |sensor: &Modality| {
+            let mut lanes = self
+                .lanes
+                .values()
+                .filter(|lane| lane.spec.terminal == case.terminal && !self.is_observe_only(lane.spec.id));
+            lanes.any(|lane| self.lane_has_sensors(lane, &[*sensor]) && !self.is_sensor_down(lane, sensor))
+        };
+        can_store_repeat_pass(case)
+            && self
+                .policy()
+                .is_some_and(|(_, policy)| case.rescan_sensors(policy).iter().all(is_available))
+    }
+
     /// Whether every device that provides `sensor` on this lane is a scanner with an active alarm.
     fn is_sensor_down(&self, lane: &Lane, sensor: &Modality) -> bool {
         let mut scanners = self
             .scanners_of(lane.spec.id)
             .filter(|scanner| scanner.provides(sensor));
         !lane.spec.modalities().contains(sensor)
-            && scanners.all(|scanner| self.alarms.is_raised(&AlarmKey::Scanner(scanner.spec.id.clone())))
+            && scanners.all(|scanner| {
+                // A scanner with a fault or a wrong clock has this alarm too, but still delivers records.
+                scanner.fault().is_none() && self.alarms.is_raised(&AlarmKey::Scanner(scanner.spec.id.clone()))
+            })
     }
 
     /// Whether a fusion shard should propose a conclusion or a rescan for a container at `now`.
@@ -150,11 +186,13 @@ impl Ledger {
             return false;
         };
         let waited_ms = now.millis_since(pass.received_at);
+        // A delivered record must outlast a busy lane. The deadline is only for one whose files are lost.
         let is_being_joined = || {
             self.has_unnumbered_in_inbox(pass.lane, pass.at)
-                || (waited_ms < RECORD_DEADLINE_MS && self.has_pending_join(pass.lane, pass.at, case.no))
+                || (waited_ms < EXTENDED_DEADLINE_MS && self.has_pending_join(pass.lane, pass.at, case.no))
         };
-        if case.suspicion() == Tier::Release && is_being_joined() {
+        let suspicion = case.lasting_suspicion();
+        if suspicion == Tier::Release && is_being_joined() {
             return true;
         }
         self.scanners_without_record(case, pass).any(|scanner| {
@@ -166,8 +204,7 @@ impl Ledger {
             // Do not wait until the deadline while the container occupies a lane. A record that arrives late can still
             // complete the evidence after the conclusion.
             let until_deadline = is_required && case.stage.lane().is_none();
-            case.suspicion() <= max_suspicion_to_wait
-                && waited_ms < self.record_timeout_ms(scanner, pass, until_deadline, now)
+            suspicion <= max_suspicion_to_wait && waited_ms < self.record_timeout_ms(scanner, pass, until_deadline, now)
         })
     }
 
@@ -183,11 +220,17 @@ impl Ledger {
         case: &'a Inspection,
         pass: LatestPass,
     ) -> impl Iterator<Item = &'a Scanner> {
+        let is_rescan = case.has_open_gaps()
+            && case
+                .conclusion
+                .as_ref()
+                .is_some_and(|conclusion| pass.at > conclusion.at);
         self.scanners_of(pass.lane).filter(move |scanner| {
             !case.scans.iter().any(|recorded| {
                 recorded.scan.origin.scanner() == Some(&scanner.spec.id)
                     && recorded.scan.captured_at.0.abs_diff(pass.at.0) <= 2 * PassTiming::MAX_MS
                     && !recorded.before_referral
+                    && (!is_rescan || case.is_after_conclusion(recorded))
                     && !recorded.scan.is_notice()
             })
         })

@@ -43,7 +43,8 @@ impl Inspection {
     /// version 6.
     pub(super) fn on_pending_ruling_discarded(&mut self, event: &Event) {
         let is_record = matches!(event, Event::ScanRecorded { scan, .. } if !scan.is_legacy());
-        self.visit.lane_work.needs_ruling |= self.awaits_rescan() || (is_record && self.awaits_late_evidence());
+        self.visit.lane_work.needs_ruling |=
+            self.has_rescan_order() || self.has_open_gaps() || (is_record && self.awaits_late_evidence());
     }
 
     /// Overrules "unreadable" verdicts on defective files that a good image has since replaced, so that they need no

@@ -96,6 +96,7 @@ fn verdict(tier: Tier) -> Verdict {
         tier,
         scores: Weights::ZERO,
         at_sample: SampleNo(1),
+        gaps: Vec::new(),
         stopped: false,
         reasons: match tier {
             Tier::Exam => vec![Reason::PassesExhausted { passes: 8 }],

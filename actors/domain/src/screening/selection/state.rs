@@ -143,6 +143,24 @@ impl Inspection {
         verdict
     }
 
+    /// Returns the tier of a conclusion's verdict, ignoring a hold that has since been lifted.
+    pub(crate) fn tier_without_lifted_hold(&self, verdict: &Verdict) -> Tier {
+        let is_hold = |reason: &Reason| {
+            matches!(
+                reason,
+                Reason::Found {
+                    code: FindingCode::OnHold,
+                    ..
+                }
+            )
+        };
+        if self.targeting.hold.is_some() || !verdict.reasons.iter().any(is_hold) {
+            return verdict.tier;
+        }
+        let others = verdict.reasons.iter().filter(|reason| !is_hold(reason));
+        others.map(Reason::tier).fold(Tier::Release, Tier::max)
+    }
+
     /// Returns whether the stage results solely from the selection, a hold or a scan, with no lane or officer involved.
     pub fn is_decided_without_lane_or_officer(&self) -> bool {
         (self.targeting.selection.is_some() || self.is_unannounced())

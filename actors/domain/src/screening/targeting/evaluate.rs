@@ -183,6 +183,12 @@ impl<'a> Evaluator<'a> {
                 Err(Unknown::Missing(_)) => false,
                 Err(other) => return Err(other),
             }),
+            // Rules that predate the more specific code must keep matching an unreadable status or mass.
+            Expr::Finding(FindingCode::ValueUnreadable)
+                if self.findings.contains(&FindingCode::CheckValueUnreadable) =>
+            {
+                Value::Bool(true)
+            }
             Expr::Finding(code) => Value::Bool(self.findings.contains(code)),
             Expr::GoodsCount => int(self.manifest.goods.len())?,
             Expr::SealCount => int(self.manifest.seals.len())?,

@@ -188,7 +188,10 @@ fn coprar_prefers_verified_mass_and_isolates_errors_per_container() {
         .map(|item| (manifest(item).gross_mass_g, manifest(item).empty))
         .collect();
     assert_eq!(masses, [(Some(10_000_000), false), (None, true), (None, false)]);
-    assert_eq!(finding_codes(&message.items[2].findings), ["VALUE_UNREADABLE MEA"]);
+    assert_eq!(
+        finding_codes(&message.items[2].findings),
+        ["CHECK_VALUE_UNREADABLE MEA"]
+    );
     assert!(matches!(message.skipped[0].reason, SkipReason::Invalid(_)));
     assert_eq!(message.skipped[1].reason, SkipReason::NotAContainer("BB".to_owned()));
     assert_eq!(
@@ -287,6 +290,19 @@ fn consignment_error_is_reported_only_on_its_containers() {
             finding_lists.map(|findings| finding_codes(findings).iter().any(|code| code == expected)),
             [true, false, false],
             "{goods}"
+        );
+    }
+}
+
+#[test]
+fn only_an_unknown_full_or_empty_indicator_is_unreadable() {
+    for (indicator, is_unreadable) in [("", false), ("4", false), ("5", false), ("V", true)] {
+        let message = message(CUSCAR, &format!("BGM+85+M+9'EQD+CN+MSKU1234565+22G1+++{indicator}'"));
+        let codes = finding_codes(&message.items[0].findings);
+        assert_eq!(
+            codes.iter().any(|code| code == "CHECK_VALUE_UNREADABLE EQD"),
+            is_unreadable,
+            "{indicator}"
         );
     }
 }

@@ -484,3 +484,21 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn an_unreadable_status_or_mass_is_quoted() {
+    for (old, new, is_full) in [(">FCL<", "Vide", false), (">19200.5<", "l92OO", true)] {
+        let message = read_with_layout("", XML.replace(old, &format!(">{new}<"))).unwrap();
+        let item = &message.items[0];
+        let mut unreadable = item
+            .findings
+            .iter()
+            .filter(|finding| finding.code.as_str() == "CHECK_VALUE_UNREADABLE");
+        assert!(
+            unreadable.any(|finding| finding.detail.contains(new)),
+            "{:?}",
+            item.findings
+        );
+        assert_eq!((manifest(item).empty, manifest(item).routing.full), (false, is_full));
+    }
+}

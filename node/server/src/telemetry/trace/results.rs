@@ -241,6 +241,7 @@ mod tests {
                         tier,
                         scores: build::narcotics_weights(0),
                         at_sample: SampleNo(0),
+                        gaps: Vec::new(),
                         stopped: false,
                         reasons: Vec::new(),
                     },

@@ -3,6 +3,9 @@
 use super::*;
 
 const PORTAL_DOWN: Load = Load {
+    is_naturally_radioactive: false,
+    vendor_alarm: None,
+    clues: None,
     image_weight: None,
     has_radiation_source: false,
     is_overweight: false,
@@ -27,7 +30,7 @@ fn time_out_portal_record(site: &mut Site) -> Timestamp {
 }
 
 #[test]
-fn an_officer_can_decide_while_a_required_device_is_down() {
+fn two_officers_can_decide_while_a_required_device_is_down() {
     for_each_transport(ALL_TRANSPORTS, |site| {
         site.declare_default_cargo(CONTAINER);
         site.drive_with(&[CONTAINER], PORTAL_DOWN);
@@ -35,6 +38,8 @@ fn an_officer_can_decide_while_a_required_device_is_down() {
         site.advance(5 * MINUTE_MS);
         assert_eq!(release_blockers(site, CONTAINER), [Blocker::MissingEvidence]);
         site.release("ana", CONTAINER, false).unwrap();
+        assert_eq!(site.instruction(CONTAINER), Some(Instruction::ScanAgain(None)));
+        site.release("ben", CONTAINER, false).unwrap();
         assert!(site.may_leave(CONTAINER));
     });
 }

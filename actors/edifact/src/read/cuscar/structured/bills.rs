@@ -261,11 +261,14 @@ impl<'a> Reader<'a> {
                 .size_type
                 .get_or_insert_with(|| code.to_ascii_uppercase().into());
         }
-        let empty = fields
-            .code("status")
-            .is_some_and(|code| fields.layout.matches_code(code, CodeMeaning::Empty));
-        equipment.full |= !empty;
-        equipment.empty = !equipment.full;
+        let code = fields.code("status").filter(|code| !code.is_empty());
+        let status = code.map_or(Some(false), |code| fields.layout.is_empty_status(code));
+        let empty = status == Some(true);
+        if let (Some(code), None) = (code, status) {
+            equipment.notes.add_unreadable_status("status", code);
+        }
+        equipment.full |= status == Some(false);
+        equipment.empty = (equipment.empty || empty) && !equipment.full;
         let notes = &mut equipment.notes;
         equipment.tare_g = equipment.tare_g.or(fields.grams("tare", notes));
         let mut line = GoodsLine::read(fields, notes);

@@ -7,6 +7,7 @@ use portcullis_documents::decimal::{self, DecimalMark};
 use portcullis_documents::goods_codes::is_placeholder_code;
 use portcullis_documents::tree::{Node, Usage};
 use portcullis_documents::unread;
+use portcullis_domain::checks::DeclaredValue;
 use portcullis_domain::detail;
 use portcullis_domain::detail::Detail;
 use portcullis_domain::finding::{Finding, FindingCode};
@@ -139,7 +140,13 @@ impl<'a> Fields<'a> {
 
     /// Parses a mass into grams. Zero means unknown and yields `None`.
     pub(super) fn grams(self, key: &str, notes: &mut Notes) -> Option<u64> {
-        let grams = (self.number(key, notes)? * self.layout.mass_unit.grams_per_unit()).round() as u64;
+        let (node, mut problems) = (self.first_node(key)?, Notes::default());
+        let number = self.number(key, &mut problems);
+        notes.extend(problems.finish().iter().map(|problem| {
+            let detail = DeclaredValue::Mass.unreadable(&node.text, problem.to_detail());
+            finding(FindingCode::CheckValueUnreadable, node, detail)
+        }));
+        let grams = (number? * self.layout.mass_unit.grams_per_unit()).round() as u64;
         (grams > 0).then_some(grams)
     }
 

@@ -1,0 +1,153 @@
+//! Records which sensors were due for a verdict, and watches each device's share of checks that were not made.
+
+use super::Ledger;
+use crate::base::codec::canonical;
+use crate::base::id::{InspectionNo, LaneId};
+use crate::cluster::alarm::AlarmKey;
+use crate::log::transitions::LogPosition;
+use crate::screening::checks::{Check, Gap, Measurements};
+use crate::screening::fusion::Verdict;
+use crate::screening::inspection::Inspection;
+use crate::screening::policy::{Policy, Tier};
+use crate::sensing::evidence::Evidence;
+use crate::sensing::lane::DeviceKind;
+use crate::sensing::scan::Scan;
+
+/// A device gets an alarm when it has missed this many of its last 32 checks.
+const MISSED_CHECKS_ALARM: u32 = 8;
+/// It can get another one after the count has fallen to this.
+const MISSED_CHECKS_RECOVERED: u32 = 2;
+/// A pass's records have normally been delivered and joined after this time.
+const USUAL_DELIVERY_MS: u64 = 2 * 60 * 1000;
+
+/// The results of a device's last 32 checks.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(super) struct MissedChecks {
+    /// One bit for each check, set if it was not made. The lowest is the latest.
+    recent: u32,
+    reported: bool,
+}
+
+canonical!(struct MissedChecks { recent, reported });
+
+impl Ledger {
+    /// Returns the checks of an open or closed visit, under the policy that decided it, or else the active one.
+    pub fn checks(&self, case: &Inspection) -> Vec<Check> {
+        self.policy_for_checks(case)
+            .map_or_else(Vec::new, |policy| case.checks(policy))
+    }
+
+    fn policy_for_checks(&self, case: &Inspection) -> Option<&Policy> {
+        let concluded = case
+            .conclusion
+            .as_ref()
+            .and_then(|item| self.policies.get(&item.policy));
+        concluded.or_else(|| Some(self.policy()?.1)).map(AsRef::as_ref)
+    }
+
+    pub(super) fn lacks_required_check(&self, case: &Inspection) -> bool {
+        self.legacy_lacks_required_check(case).unwrap_or_else(|| {
+            self.policy_for_checks(case)
+                .is_some_and(|policy| case.lacks_required_check(policy))
+        })
+    }
+
+    /// Returns the sensors that measure every truck on a lane, as gaps.
+    fn due_sensors(&self, lane: LaneId) -> Vec<Gap> {
+        let devices = self.lane(lane).into_iter().flat_map(|lane| &lane.spec.devices);
+        let live = devices.filter_map(|device| match device.kind {
+            DeviceKind::Sensor(modality) => Some((modality, &device.id)),
+            DeviceKind::Controller => None,
+        });
+        let installed = self
+            .scanners_of(lane)
+            .flat_map(|scanner| scanner.sensors().into_iter().map(|sensor| (sensor, &scanner.spec.id)));
+        let rescan_sensor = self.policy().and_then(|(_, policy)| Some(policy.look_again?.with));
+        let due = live
+            .chain(installed)
+            .filter(|(modality, _)| Some(*modality) != rescan_sensor);
+        due.map(|(modality, device)| Gap {
+            modality,
+            required: false,
+            source: Some((lane, device.clone())),
+        })
+        .collect()
+    }
+
+    /// Adds to a scan's verdict the lane's sensors that the scan does not cover.
+    pub(super) fn with_scan_gaps(&self, mut verdict: Verdict, scan: &Scan, evidence: &[Evidence]) -> Verdict {
+        let shows_pass = !scan.is_notice() && !scan.is_joined() && scan.uploader().is_none();
+        if let Some(lane) = scan.origin.lane().filter(|_| shows_pass) {
+            verdict.gaps = self.legacy_gaps().unwrap_or_else(|| self.due_sensors(lane));
+            verdict
+                .gaps
+                .retain(|gap| evidence.iter().all(|item| item.modality != gap.modality));
+        }
+        verdict
+    }
+
+    /// Adds the gaps to the verdict of a conclusion.
+    pub(super) fn with_conclusion_gaps(&self, case: &Inspection, mut verdict: Verdict) -> Verdict {
+        // Only its devices identify the lane of the pass before a rescan.
+        let earlier_lane = case.second_look.as_ref().and_then(|rescan| {
+            let mut evidence = case.evidence.iter().filter(|item| item.pass == rescan.after);
+            let device = &evidence.find_map(|item| item.evidence.readings.as_ref())?.device;
+            Some(self.lanes().find(|(_, lane)| lane.spec.device(device).is_some())?.0)
+        });
+        let last_lane = case
+            .stage
+            .lane()
+            .filter(|lane| !case.is_before_pass() && Some(*lane) != earlier_lane);
+        let due = earlier_lane
+            .into_iter()
+            .chain(last_lane)
+            .flat_map(|lane| self.due_sensors(lane))
+            .collect();
+        verdict.gaps = self.find_gaps(case, &verdict, &case.evidence_set(), due);
+        verdict
+    }
+
+    /// Calls [`Inspection::find_gaps`]. An exercise has no gaps, because it has no truck to scan again.
+    pub(super) fn find_gaps(&self, case: &Inspection, verdict: &Verdict, evidence: &[u32], due: Vec<Gap>) -> Vec<Gap> {
+        self.legacy_gaps().unwrap_or_else(|| match case.is_exercise() {
+            true => Vec::new(),
+            false => case.find_gaps(verdict, evidence, due),
+        })
+    }
+
+    /// Counts a visit's checks for their devices. Called once: after its conclusion or, without one, at its departure.
+    pub(super) fn count_missed_checks(&mut self, position: LogPosition, no: InspectionNo) {
+        // The conclusion of a suspicious container does not wait for every device, and nor does a truck that drives on.
+        let counts = |case: &Inspection| {
+            let has_waited = case.conclusion.is_some()
+                || case
+                    .scans
+                    .first()
+                    .is_some_and(|scan| position.at.millis_since(scan.at) >= USUAL_DELIVERY_MS);
+            has_waited && !case.is_exercise() && case.suspicion() == Tier::Release
+        };
+        let Some(case) = self.cases.get(no).filter(|case| counts(case)).cloned() else {
+            return;
+        };
+        let has_gaps = case.conclusion.iter().any(|item| !item.verdict.gaps.is_empty());
+        if !has_gaps && case.scans.is_empty() && self.missed_checks.is_empty() {
+            return;
+        }
+        let measurements = Measurements::of(&case, None);
+        for check in measurements.sensors().map(|sensor| measurements.coverage(sensor)) {
+            let Some(device) = &check.source else { continue };
+            let mut history = self.missed_checks.remove(device).unwrap_or_default();
+            history.recent = (history.recent << 1) | u32::from(check.is_missed_by_lane());
+            let count = history.recent.count_ones();
+            let is_known = history.reported || self.alarms.is_raised(&AlarmKey::Scanner(device.clone()));
+            if count >= MISSED_CHECKS_ALARM && !is_known {
+                let detail = detail!("checks-missed", device, count, window = u32::BITS);
+                self.raise_or_renew_alarm(AlarmKey::Record(device.clone()), position.entry, position.at, detail);
+            }
+            history.reported = count >= MISSED_CHECKS_ALARM || (history.reported && count > MISSED_CHECKS_RECOVERED);
+            if count > 0 {
+                self.missed_checks.insert(device.clone(), history);
+            }
+        }
+    }
+}
