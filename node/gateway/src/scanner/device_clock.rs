@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::PoisonError;
+use std::time::{Duration, Instant};
 
 use portcullis_command::output::print_stderr;
 use portcullis_command::time;
@@ -13,7 +14,7 @@ use portcullis_domain::scan::{PassTiming, TimeSpan};
 use portcullis_scans::health::PassTime;
 
 use super::groups::ScanGroup;
-use super::listing::{Entry, Fingerprint};
+use super::listing::{Entry, Fingerprint, fingerprint_of};
 use super::request::portal_record;
 use super::settings::Scanner;
 use crate::state::replace_file;
@@ -26,7 +27,7 @@ const OFFSET_MIN_MS: i64 = 20_000;
 const WRITE_DELAY_MAX_MS: i64 = 90_000;
 /// Two measurements of one offset differ by at most this, through polling and caching.
 const JITTER_MS: i64 = 8_000;
-/// Devices that share a clock differ by at most this in their delays.
+/// Offsets that differ by at most this count as those of one clock.
 const DELAY_DIFFERENCE_MAX_MS: i64 = 30_000;
 /// An offset is steady after this many equal measurements over the time below.
 const STEADY_COUNT: u32 = 3;
@@ -37,6 +38,7 @@ const BACKDATING_MS: i64 = 2 * MINUTE_MS;
 /// Every time zone is a multiple of this from UTC, and at most `ZONE_HOURS_MAX` away.
 const ZONE_STEP_MS: i64 = 15 * MINUTE_MS;
 const ZONE_HOURS_MAX: i64 = 14;
+const POLL_PAUSE_MAX: Duration = Duration::from_secs(60);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum TimeSource {
@@ -73,15 +75,20 @@ struct Streak {
 pub(super) struct DeviceClock {
     /// Replaces the gateway's clock in simulations.
     pub(super) simulated_now_ms: Option<u64>,
-    /// Stores `offset_ms` and `valid_from_ms` for the backlog after a restart.
+    /// Stores `offset_ms`, `valid_from_ms` and `mapping` for the backlog after a restart.
     file: Option<PathBuf>,
     /// Positive if the device is ahead.
     offset_ms: i64,
     /// The earliest stated time to which the offset applies.
     valid_from_ms: i64,
     streak: Option<Streak>,
-    /// False in the first poll, whose files arrived at unknown times.
+    /// Identifies the mapping, and so the time zone, with which the offset was measured.
+    mapping: Fingerprint,
+    polled_at: Option<Instant>,
+    /// False in the first poll and after a pause, when files have arrived at unknown times.
     is_following: bool,
+    was_on_time: bool,
+    has_portal_log: bool,
     has_stated_times: bool,
     /// Whether the latest record was late for a reason other than the clock.
     has_backlog: bool,
@@ -160,9 +167,10 @@ impl DeviceClock {
     /// Continues with the offset in `file`. If that is missing or damaged, the offset is measured again.
     pub(super) fn open(file: PathBuf) -> Self {
         let text = std::fs::read_to_string(&file).unwrap_or_default();
-        let (offset_ms, valid_from_ms) = serde_json::from_str(&text).unwrap_or_default();
+        let (offset_ms, valid_from_ms, mapping) = serde_json::from_str(&text).unwrap_or_default();
         Self {
             file: Some(file),
+            mapping,
             offset_ms,
             valid_from_ms,
             ..Self::default()
@@ -175,6 +183,17 @@ impl DeviceClock {
             return;
         }
         let now_ms = clamp_time(self.simulated_now_ms.unwrap_or_else(time::now));
+        if self.polled_at.is_none() {
+            let mapping = fingerprint_of(&format!("{:?}", scanner.mapping));
+            if std::mem::replace(&mut self.mapping, mapping) != mapping {
+                self.offset_ms = 0;
+            }
+        }
+        self.is_following = self
+            .polled_at
+            .replace(Instant::now())
+            .is_some_and(|at| at.elapsed() <= POLL_PAUSE_MAX || self.simulated_now_ms.is_some());
+        self.has_portal_log |= !log_lines.is_empty();
         let mut known = std::mem::take(&mut self.corrections);
         let new = groups.iter().filter(|group| !known.contains_key(&group.fingerprints()));
         let new = Vec::from_iter(new.map(|group| (group, Stamp::of(group))));
@@ -189,12 +208,12 @@ impl DeviceClock {
 
         let mut offsets = scanner.clock_offsets.lock().unwrap_or_else(PoisonError::into_inner);
         offsets.remove(&scanner.name);
-        let peers = Vec::from_iter(offsets.values().copied().filter(|ms| *ms != 0));
+        let peers = Vec::from_iter(offsets.values().copied().filter(|(ms, _)| *ms != 0));
         let previous_ms = self.offset_ms;
         if let Some(latest) = latest {
             self.observe(latest, now_ms, &peers);
         }
-        offsets.insert(scanner.name.clone(), self.offset_ms);
+        offsets.insert(scanner.name.clone(), (self.offset_ms, self.has_portal_log));
         drop(offsets);
         if self.offset_ms != previous_ms {
             self.report_and_save(&scanner.name);
@@ -202,7 +221,8 @@ impl DeviceClock {
 
         for (group, stamp) in new {
             let offset_ms = self.offset_of(stamp, latest, now_ms);
-            known.insert(group.fingerprints(), (offset_ms, uncertainty(offset_ms, stamp, &peers)));
+            let doubt = self.uncertainty(offset_ms, (group, stamp), now_ms, &peers);
+            known.insert(group.fingerprints(), (offset_ms, doubt));
         }
         for group in groups {
             let (offset_ms, doubt) = known.get(&group.fingerprints()).copied().unwrap_or_default();
@@ -212,7 +232,6 @@ impl DeviceClock {
             span.after_ms = span.after_ms.saturating_add(doubt.after_ms);
             group.clock_offset_ms = offset_ms;
         }
-        self.is_following = true;
     }
 
     /// Returns when the device wrote a stamp, on the gateway's clock.
@@ -223,7 +242,7 @@ impl DeviceClock {
         }
     }
 
-    fn observe(&mut self, stamp: Stamp, now_ms: i64, peers: &[i64]) {
+    fn observe(&mut self, stamp: Stamp, now_ms: i64, peers: &[(i64, bool)]) {
         let apparent_ms = stamp.stated_ms - now_ms;
         let written_ms = self.written_ms(stamp, now_ms);
         let measured_ms = stamp.stated_ms - written_ms;
@@ -235,7 +254,9 @@ impl DeviceClock {
             return;
         }
         if !self.is_following {
-            if !stamp.is_significant(apparent_ms) {
+            // An old record from a fast clock can look punctual.
+            let may_be_old = self.offset_ms > 0 && stamp.source != TimeSource::PortalLog;
+            if !stamp.is_significant(apparent_ms) && !may_be_old {
                 self.offset_ms = 0;
             }
             return;
@@ -249,7 +270,10 @@ impl DeviceClock {
         };
         let is_steady = is_off && streak.count >= STEADY_COUNT && stamp.stated_ms - streak.first_stated_ms >= steady_ms;
         let zone_ms = round_to(measured_ms, ZONE_STEP_MS);
-        let is_whole_hours = zone_ms % HOUR_MS == 0 && zone_ms.abs() <= ZONE_HOURS_MAX * HOUR_MS;
+        // A clock that has been right only jumps with daylight saving time.
+        let hours_max = if self.was_on_time { 1 } else { ZONE_HOURS_MAX };
+        self.was_on_time |= !is_off;
+        let is_whole_hours = zone_ms % HOUR_MS == 0 && zone_ms.abs() <= hours_max * HOUR_MS;
         let is_zone = is_off
             && zone_ms != 0
             && stamp.resolution_ms <= MINUTE_MS
@@ -257,10 +281,15 @@ impl DeviceClock {
             && (is_steady || (is_whole_hours && !self.has_backlog));
         // A portal's own measurement is more exact than that of any other device.
         let may_share = stamp.is_significant(apparent_ms) && !(is_log && is_steady);
-        let shared = peers
+        let delay_ms = if is_log {
+            DELAY_DIFFERENCE_MAX_MS
+        } else {
+            WRITE_DELAY_MAX_MS
+        };
+        let fitting = peers
             .iter()
-            .copied()
-            .find(|ms| may_share && stamp.fits(*ms, now_ms, DELAY_DIFFERENCE_MAX_MS));
+            .filter(|(ms, _)| may_share && [now_ms, written_ms].iter().any(|at| stamp.fits(*ms, *at, delay_ms)));
+        let shared = fitting.max_by_key(|(_, is_from_log)| *is_from_log).map(|(ms, _)| *ms);
         let found = is_zone
             .then_some(zone_ms)
             .or(shared)
@@ -315,32 +344,45 @@ impl DeviceClock {
         reference.stated_ms - self.written_ms(reference, now_ms).max(now_ms - 24 * HOUR_MS)
     }
 
+    /// Returns how far the true time may be from the corrected one.
+    fn uncertainty(
+        &self,
+        offset_ms: i64,
+        (group, stamp): (&ScanGroup, Stamp),
+        now_ms: i64,
+        peers: &[(i64, bool)],
+    ) -> TimeSpan {
+        // Two devices may both export late, but a portal writes each line at once.
+        let is_confirmed = peers.iter().any(|(ms, is_from_log)| {
+            (*is_from_log || self.has_portal_log) && (ms - offset_ms).abs() <= DELAY_DIFFERENCE_MAX_MS
+        });
+        let may_be_delay = offset_ms < 0 && !is_confirmed;
+        // Other devices on this clock may stay uncorrected if the offset is small, or the record is part of a backlog.
+        let may_differ_from_others =
+            offset_ms.abs() <= WRITE_DELAY_MAX_MS || (!self.is_following && stamp.stated_ms <= now_ms + OFFSET_MIN_MS);
+        let includes_stated =
+            (may_be_delay || may_differ_from_others) && offset_ms.unsigned_abs() <= PassTiming::MAX_MS;
+        let stated_ms = if includes_stated { offset_ms } else { 0 };
+        // Any other offset was measured from the record's arrival, which may be well after the pass.
+        let error_ms = match group.log_part {
+            _ if is_confirmed || offset_ms % ZONE_STEP_MS == 0 => 0,
+            Some(_) => stamp.resolution_ms,
+            None => stamp.resolution_ms + WRITE_DELAY_MAX_MS,
+        };
+        TimeSpan {
+            before_ms: error_ms.max(-stated_ms) as u32,
+            after_ms: stated_ms.max(0) as u32,
+        }
+    }
+
     fn report_and_save(&self, name: &str) {
         print_stderr(match self.offset_ms / 1000 {
             0 => format!("{name}: the device's times are no longer corrected."),
             seconds => format!("{name}: the device's clock is off by {seconds:+} s; correct it, or time_zone."),
         });
-        let text = format!("[{}, {}]", self.offset_ms, self.valid_from_ms);
+        let text = serde_json::json!([self.offset_ms, self.valid_from_ms, self.mapping]).to_string();
         if let Some(Err(failure)) = self.file.as_ref().map(|file| replace_file(file, text.as_bytes())) {
             print_stderr(format!("{name}: {failure}"));
         }
-    }
-}
-
-/// Returns how far the true time may be from the corrected one. The span includes the stated time if the lag could be a
-/// constant delay, or if the offset is so small that other devices with the same clock may not be corrected.
-fn uncertainty(offset_ms: i64, stamp: Stamp, peers: &[i64]) -> TimeSpan {
-    let is_shared = peers.iter().any(|ms| (ms - offset_ms).abs() <= DELAY_DIFFERENCE_MAX_MS);
-    let is_doubtful = offset_ms.abs() <= WRITE_DELAY_MAX_MS
-        || (offset_ms < 0 && offset_ms.unsigned_abs() <= PassTiming::MAX_MS && !is_shared);
-    let stated_ms = if is_doubtful { offset_ms } else { 0 };
-    let rounding_ms = if offset_ms % ZONE_STEP_MS == 0 {
-        0
-    } else {
-        stamp.resolution_ms
-    };
-    TimeSpan {
-        before_ms: rounding_ms.max(-stated_ms) as u32,
-        after_ms: stated_ms.max(0) as u32,
     }
 }

@@ -48,8 +48,9 @@ pub(super) struct Scanner {
     /// An incomplete record is submitted anyway once it has not changed for this long.
     pub(super) incomplete_timeout: Duration,
     pub(super) correct_clock: bool,
-    /// The measured clock offsets of all the gateway's scanners by name, in milliseconds.
-    pub(super) clock_offsets: Arc<Mutex<BTreeMap<String, i64>>>,
+    /// The measured clock offsets of all the gateway's scanners by name, in milliseconds, and whether each was
+    /// measured on a portal's log.
+    pub(super) clock_offsets: Arc<Mutex<BTreeMap<String, (i64, bool)>>>,
 }
 
 #[derive(Deserialize)]

@@ -88,9 +88,12 @@ impl LogReader {
         matches!(self.format, Format::Csv(_))
     }
 
-    /// Returns whether a portal's latest lines are unreadable. A table reports each such row as a record instead.
+    /// Returns whether a portal's latest lines are unreadable, or a table has no usable header.
     pub fn is_unreadable(&self) -> bool {
-        matches!(&self.format, Format::Portal(log) if log.is_unreadable())
+        match &self.format {
+            Format::Portal(log) => log.is_unreadable(),
+            Format::Csv(rows) => rows.lacks_header(),
+        }
     }
 
     /// Returns the time of a portal's latest line, in milliseconds since 1970.

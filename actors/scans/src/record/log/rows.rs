@@ -41,6 +41,8 @@ pub(super) struct CsvLog {
     /// text. The count gives repeated rows distinct ids.
     previous: (String, u64),
     finished: Vec<LogRecord>,
+    /// Whether the next line is the first of a file that has inherited its header.
+    is_restarted: bool,
 }
 
 #[derive(Debug, Clone)]
@@ -142,6 +144,7 @@ impl CsvLog {
                 root: None,
                 ..mapping.clone()
             },
+            is_restarted: false,
             header: None,
             partial_row: None,
             previous: (String::new(), 0),
@@ -155,8 +158,13 @@ impl CsvLog {
             partial_row: None,
             previous: (String::new(), 0),
             finished: Vec::new(),
+            is_restarted: true,
             ..self.clone()
         }
+    }
+
+    pub(super) fn lacks_header(&self) -> bool {
+        self.header.is_none()
     }
 
     pub(super) fn push(&mut self, line_number: u64, text: &str) {
@@ -168,6 +176,14 @@ impl CsvLog {
         }
         let Some(header) = &self.header else { return };
         let separator = header.separator;
+        // After a header with other columns, the old one would give a wrong meaning to each value.
+        let is_column = |cell: &String| !cell.is_empty() && header.names.contains(cell);
+        if std::mem::take(&mut self.is_restarted)
+            && split(text, separator).is_some_and(|cells| cells.iter().any(is_column))
+        {
+            self.header = None;
+            return;
+        }
         // A stray quote must not swallow the rows after it.
         if self.partial_row.is_some() && split(text, separator).is_some_and(|cells| header.matches_column_count(&cells))
         {
@@ -197,7 +213,16 @@ impl CsvLog {
         };
         let row = header.row(cells);
         let time = row.as_ref().ok().and_then(|row| mapping.time_text(row));
+        let names_vehicle = |row: &Node| {
+            let mut texts = mapping
+                .id
+                .iter()
+                .chain(&mapping.plates)
+                .filter_map(|path| path.first_text(row));
+            texts.any(|text| !has_total_label(&[text.to_owned()]))
+        };
         if cells.is_some_and(has_total_label)
+            && !row.as_ref().is_ok_and(names_vehicle)
             && time.is_none_or(|time| mapping.parse_time(&time).is_err())
             && container_numbers_in(text).is_empty()
         {

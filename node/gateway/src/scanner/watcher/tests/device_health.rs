@@ -422,3 +422,37 @@ fn large_table_of_old_rows_is_left_out() {
     fixture.append(LOG, HEADER.to_owned() + &ticket(0).repeat(60_000));
     assert!(fixture.poll().is_empty());
 }
+
+#[test]
+fn table_with_other_columns_does_not_inherit_the_header() {
+    let mut fixture = Fixture::following(SCALE, HEADER);
+    fixture.log().set_len(0).unwrap();
+    assert!(fixture.append_at(0, &format!("Time,Net\n{}", ticket(0))).is_empty());
+    assert_eq!(fixture.folder.unread_to_report, 1);
+}
+
+#[test]
+fn only_a_portal_confirms_the_offset_of_a_slow_writer() {
+    for (is_from_log, before_ms) in [(true, 0), (false, 300_000)] {
+        let mut scale = Fixture::following(SCALE, HEADER);
+        scale
+            .scanner
+            .clock_offsets
+            .lock()
+            .unwrap()
+            .insert("other".to_owned(), (-300_000, is_from_log));
+        let scan = scale.append_at(70, &ticket(-300)).remove(0);
+        assert_eq!((scan.captured_at.0, scan.clues.span.before_ms), (at(0), before_ms));
+    }
+}
+
+#[test]
+fn stored_offset_outlasts_a_backlog_but_not_a_new_time_zone() {
+    for (zone, expected) in [("UTC", 100), ("Europe/London", 3_700)] {
+        let mut scale = Fixture::following(SCALE, HEADER);
+        scale.append_at(0, &ticket(3_600));
+        scale.scanner.mapping = Some(Mapping::parse(&SCALE.replace("UTC", zone)).unwrap());
+        scale.restart();
+        assert_eq!(scale.append_at(3_700, &ticket(3_700))[0].captured_at.0, at(expected));
+    }
+}
