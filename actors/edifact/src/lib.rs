@@ -23,7 +23,10 @@ pub use interchange::{
 };
 pub use layout::{Layout, LayoutError};
 pub use limits::{BYTES_MAX, CONTAINERS_MAX};
-pub use read::{Receipt, StructuredError, is_interchange, is_test, read, read_envelope, read_receipt, read_structured};
+pub use read::{
+    Receipt, StructuredError, is_interchange, is_test, read, read_envelope, read_receipt, read_rejections,
+    read_structured,
+};
 pub use rejected::{GatewayFault, mark_rejected};
 pub use write::{
     Acknowledgement, CodeTable, ContainerError, CusresProfile, OutgoingEnvelope, Status, StatusCode, StatusReport,

@@ -148,10 +148,19 @@ pub fn is_test(bytes: &[u8]) -> bool {
 
 /// Parses a file of acknowledgements. Returns `None` if it is incomplete or contains any other message type.
 pub fn read_receipt(bytes: &[u8]) -> Option<Receipt> {
+    read_rejections(bytes).map(|rejections| Receipt {
+        rejected: !rejections.is_empty(),
+    })
+}
+
+/// Like [`read_receipt`], but returns what each rejecting message refers to: interchange references, document numbers
+/// and container numbers. A message that a CONTRL rejects is given by the document number with which we wrote it.
+pub fn read_rejections(bytes: &[u8]) -> Option<Vec<Vec<String>>> {
     let notes = &mut Notes::default();
     let text = text::decode(bytes, notes).ok().filter(|_| bytes.len() <= BYTES_MAX)?;
     let text = text::normalise(&text, notes).ok()?;
     let (mut rejected, mut messages, mut depth) = (false, 0_usize, 0_i64);
+    let (mut rejections, mut references) = (Vec::new(), Vec::<String>::new());
     for segment in segments(&text) {
         let segment = segment.ok()?;
         match segment.tag() {
@@ -159,14 +168,28 @@ pub fn read_receipt(bytes: &[u8]) -> Option<Receipt> {
             "UNH" => (messages, depth) = (messages + 1, depth + 1),
             "UNB" => depth += 1,
             "UNT" | "UNZ" => depth -= 1,
-            "UCI" | "UCF" => rejected |= segment.get(3, 0) == "4",
-            "UCM" => rejected |= segment.get(2, 0) == "4",
+            "UCI" | "UCF" => {
+                references.push(segment.get(0, 0).to_owned());
+                // The whole interchange is lost, whichever of its messages was at fault.
+                rejections.extend((segment.get(3, 0) == "4").then(|| vec![segment.get(0, 0).to_owned()]));
+            }
+            "UCM" if segment.get(2, 0) == "4" => {
+                rejected = true;
+                let interchange = references.first().map_or("", String::as_str);
+                references.push(format!("{interchange:.14}{:0>6}", segment.get(0, 0)));
+            }
+            "RFF" => references.push(segment.get(0, 1).to_owned()),
+            "DOC" | "EQD" => references.push(segment.get(1, 0).to_owned()),
             "BGM" => rejected |= segment.get(2, 0) == "27" || segment.get(3, 0) == "RE",
             "ERC" => rejected = true,
             _ => {}
         }
+        if segment.tag() == "UNT" {
+            rejections.extend(std::mem::take(&mut rejected).then_some(std::mem::take(&mut references)));
+        }
     }
-    (messages > 0 && depth == 0).then_some(Receipt { rejected })
+    rejections.extend(rejected.then_some(references));
+    (messages > 0 && depth == 0).then_some(rejections)
 }
 
 /// Reads a file of CUSCAR, COPRAR, BAPLIE, CODECO and COARRI messages, in time and memory linear in its size.

@@ -77,7 +77,7 @@ pub(crate) fn event_subject(event: &pb::Event) -> Option<String> {
         Details::Reported(details) => details.report.as_ref().map(kind_label),
         Details::CauseRemoved(details) => Some(match details.cause.as_ref()?.cause.as_ref()? {
             Cause::Find(number) => format!("insp-{number}"),
-            Cause::List(name) => name.clone(),
+            Cause::List(name) | Cause::Alarm(name) => name.clone(),
             Cause::Scan(_) => return None,
         }),
         _ => None,

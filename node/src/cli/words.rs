@@ -139,6 +139,7 @@ pub(super) fn stop_cause(cause: Option<&v1::StopCause>) -> String {
         Some(v1::stop_cause::Cause::Find(number)) => format!("find in insp-{number}"),
         Some(v1::stop_cause::Cause::List(name)) => format!("watch list {name}"),
         Some(v1::stop_cause::Cause::Scan(_)) => "unassigned scan".to_owned(),
+        Some(v1::stop_cause::Cause::Alarm(name)) => format!("alarm {name}"),
         None => "unknown cause".to_owned(),
     }
 }

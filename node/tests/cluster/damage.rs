@@ -373,6 +373,8 @@ async fn on_a_full_volume_holds_take_effect_and_their_notes_are_stored_later() {
     );
     wait_for_output(&cluster, &amend, "PERSONAL_DATA_UNAVAILABLE").await;
     assert!(wait_for_alarm(&cluster, "refused:T1", true).await.contains(third));
+    let shown = run_on(&cluster, 1, &format!("inspection show {third}")).await.ok_json();
+    assert_eq!(shown["inspection"]["release_gate"][0]["kind"], "doubt", "{shown}");
 
     std::fs::remove_file(ballast).unwrap();
     wait_until_repaired(&cluster, "store:1:personal").await;

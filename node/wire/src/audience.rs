@@ -78,6 +78,15 @@ impl Audience {
         };
         match event {
             _ if self == Self::Customs => Disclosure::Whole,
+            E::Disputed { findings, .. } | E::AnnouncedAgain { findings, .. }
+                if findings
+                    .iter()
+                    .any(|finding| finding.code == portcullis_domain::finding::FindingCode::ReleaseInDoubt) =>
+            {
+                event
+                    .clearance_change()
+                    .map_or(Disclosure::Withheld, |_| Disclosure::Clearance)
+            }
             E::Selected { .. }
             | E::Observed { .. }
             | E::MovePermitted { .. }

@@ -123,6 +123,12 @@ pub fn decode_cause(cause: Option<pb::StopCause>) -> Result<Cause, InvalidField>
         match invalid::required("cause", cause.and_then(|message| message.cause))? {
             pb::stop_cause::Cause::Find(no) => Cause::Find(InspectionNo(invalid::positive("cause.find", no)?)),
             pb::stop_cause::Cause::List(name) => Cause::List(invalid::parse("cause.list", &name)?),
+            pb::stop_cause::Cause::Alarm(_) => {
+                return Err(InvalidField::new(
+                    "cause.alarm",
+                    "an alarm cannot be withdrawn; acknowledge it",
+                ));
+            }
             pb::stop_cause::Cause::Scan(_) => {
                 return Err(InvalidField::new(
                     "cause.scan",

@@ -147,7 +147,7 @@ fn describe(ledger: &Ledger, case: &Inspection, ground: &Ground) -> (&'static st
             "The policy would not release it on its documents alone.".to_owned(),
         ),
         Ground::Referral(channel) => ("referral", format!("An officer referred it for {}.", control(channel))),
-        Ground::Carried(no) => ("carried", format!("It was selected as {no}, which was withdrawn.")),
+        Ground::Carried(no) => ("carried", format!("It inherits the open controls of {no}.")),
     }
 }
 

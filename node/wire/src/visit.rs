@@ -237,6 +237,7 @@ pub(crate) fn encode_cause(cause: &Cause) -> pb::StopCause {
         cause: Some(match cause {
             Cause::Find(no) => pb::stop_cause::Cause::Find(no.0),
             Cause::List(name) => pb::stop_cause::Cause::List(name.to_string()),
+            Cause::Alarm(name) => pb::stop_cause::Cause::Alarm(name.clone()),
             Cause::Scan(notice) => pb::stop_cause::Cause::Scan(notice.0.to_vec().into()),
         }),
     }

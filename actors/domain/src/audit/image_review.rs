@@ -31,6 +31,8 @@ struct Visit {
     /// Images of an already released container, which need not wait for the analyst. They block a release only if the
     /// inspection is concluded afterwards.
     non_blocking_images: Vec<ImageSource>,
+    /// Images from a trial lane, which matter only if an analyst finds them suspicious.
+    trial_images: Vec<ImageSource>,
     /// Since the last release, an officer has ordered a rescan or an image file was defective.
     image_replaceable: bool,
     cleared: bool,
@@ -101,6 +103,8 @@ impl Visit {
             Event::ScanRecorded { scan, .. } => {
                 self.images.retain(|item| *item != ImageSource::Scan(scan.id));
                 self.images.extend(has_image.then_some(ImageSource::Scan(scan.id)));
+                self.trial_images
+                    .extend(scan.clues.trial.then_some(ImageSource::Scan(scan.id)));
             }
             Event::ScanDetached { scan, .. } => self.images.retain(|item| *item != ImageSource::Scan(*scan)),
             Event::ExaminationRecorded { correction: None, .. } => self.unresolved_verdict = None,
@@ -109,7 +113,7 @@ impl Visit {
             Event::RulingsDiffer { .. } => self.officers_disagreed = true,
             Event::ImageReviewOpened { task, .. } => {
                 self.open_reviews.insert(entry, (task.source, task.inherited.clone()));
-                let is_non_blocking = task.ground == ReviewGround::DriveOn;
+                let is_non_blocking = task.ground == ReviewGround::DriveOn || self.trial_images.contains(&task.source);
                 self.non_blocking_images.retain(|item| *item != task.source);
                 self.non_blocking_images.extend(is_non_blocking.then_some(task.source));
                 let stays_released = self.cleared && leaf.event.clearance_change().is_none() && !is_non_blocking;
@@ -144,7 +148,11 @@ impl Visit {
                 .contains(&source)
                 .then_some("loses the review of an image that shows it");
         };
-        self.reviewed_images.push(source);
+        if !self.trial_images.contains(&source) {
+            self.reviewed_images.push(source);
+        } else if verdict == ImageVerdict::Unreadable {
+            return None;
+        }
         if verdict != ImageVerdict::Clear {
             (self.stopping_verdict, self.unresolved_verdict) =
                 (self.stopping_verdict.max(outcome), self.unresolved_verdict.max(outcome));
@@ -186,7 +194,8 @@ impl Visit {
             .iter()
             .filter(|image| must_read_all_images && !self.reviewed_images.contains(image));
         let mut unread = unread.chain(self.open_reviews.values().map(|(source, _)| source));
-        let is_unread = unread.any(|image| !self.non_blocking_images.contains(image));
+        let is_unread =
+            unread.any(|image| !self.non_blocking_images.contains(image) && !self.trial_images.contains(image));
         match event {
             // An emergency release, in which one officer acts in place of two, is exempt because it raises an alarm.
             Event::Ruled { first: None, .. } => None,

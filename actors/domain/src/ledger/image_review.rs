@@ -185,10 +185,13 @@ impl Ledger {
     pub(super) fn settlement_event(&self, open: &OpenReview, outcome: Option<ImageVerdict>) -> Event {
         let stage = self.cases.get(open.inspection).and_then(|case| {
             let is_last_blocking_review = case.blocking_reviews().map(|review| review.id).eq([open.review.id]);
-            let is_replaced = outcome == Some(ImageVerdict::Unreadable) && case.is_reviewed_file_replaced(&open.review);
-            let stage = match outcome > Some(ImageVerdict::Clear) && !is_replaced {
+            let is_unneeded = outcome == Some(ImageVerdict::Unreadable)
+                && (case.is_reviewed_file_replaced(&open.review) || case.is_trial_image(open.review.task.source));
+            let stage = match outcome > Some(ImageVerdict::Clear) && !is_unneeded {
                 true => stage_after_scan(case, Tier::Review),
-                false if is_last_blocking_review && case.awaits_only_analyst() => Stage::Released,
+                false if is_last_blocking_review && case.awaits_only_analyst() && !self.lacks_required_check(case) => {
+                    Stage::Released
+                }
                 false => case.stage,
             };
             (stage != case.stage).then_some(stage)

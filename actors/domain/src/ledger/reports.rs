@@ -16,10 +16,11 @@ mod withdrawals;
 
 use std::sync::Arc;
 
-use imbl::OrdMap;
+use imbl::{OrdMap, Vector};
 
 use super::announcements::{filter_unread_text_findings, is_changeable};
 use super::leaves::Leaves;
+use super::scans::DoubtChange;
 use super::{Decision, Ledger};
 use crate::base::codec::canonical;
 use crate::base::finding::{Finding, FindingCode, is_exercise};
@@ -54,9 +55,11 @@ pub(super) struct Reconciliation {
     deliveries: deliveries::Deliveries,
     /// Included in snapshots from cluster version 6.
     pub(super) releases: releases::Releases,
+    /// Empty between commands.
+    pub(super) doubt_changes: Vector<(InspectionNo, DoubtChange)>,
 }
 
-canonical!(struct Reconciliation { accepted_blockers, discharged_calls, permits, withdrawals, deliveries } besides { releases });
+canonical!(struct Reconciliation { accepted_blockers, discharged_calls, permits, withdrawals, deliveries } besides { releases, doubt_changes });
 
 /// The caller and output buffer of the request being applied.
 pub(super) struct RequestContext<'a> {
@@ -163,6 +166,7 @@ impl Ledger {
             is_selection_final: !is_changeable(case),
             selection_depends_on_goods: self.policy().is_some_and(|(_, policy)| policy.selection.is_some()),
             baseline: self.declared_load_baseline(case.no),
+            compares_headings: self.compares_headings(),
         }
     }
 

@@ -9,6 +9,7 @@ mod observing;
 mod promotion_criteria;
 mod reference;
 mod runs;
+mod trial;
 
 use imbl::OrdMap;
 

@@ -50,7 +50,7 @@ impl Ledger {
                 || self.awaits_manifest(case)
                 || self.deferred_completion(case).is_some()
         };
-        (case.stage == Stage::Queued || case.awaits_rescan())
+        (case.stage == Stage::Queued || case.has_rescan_order() || (case.awaits_rescan() && self.can_fill_gaps(case)))
             && (case.scans.is_empty() || !is_scanned())
             && !self.has_record_in_inbox(case.no)
     }
@@ -98,7 +98,11 @@ impl Ledger {
                 };
                 // A rescan required by the policy (`second_look`) does not count on an observe-only lane.
                 let would_not_count = case.second_look.is_some() && self.is_observe_only(advised);
-                if !is_advisory(advised) || would_not_count || !lanes.iter().any(is_capable) {
+                if !is_advisory(advised)
+                    || would_not_count
+                    || self.is_trial_lane(advised)
+                    || !lanes.iter().any(is_capable)
+                {
                     commands.push(ActorBody::Advise {
                         inspection: case.no,
                         lane: None,
@@ -135,7 +139,7 @@ impl Ledger {
                 ScanKind::ExerciseRescan => !is_advisory(lane.lane) && !self.is_observe_only(lane.lane),
                 ScanKind::OrderedRescan => is_advisory(lane.lane) && !self.is_observe_only(lane.lane),
                 ScanKind::Exercise => !is_advisory(lane.lane),
-                ScanKind::Regular => true,
+                ScanKind::Regular => !self.is_trial_lane(lane.lane),
             };
             let waiting = unplanned
                 .iter()
@@ -178,6 +182,9 @@ impl Ledger {
     /// Returns the sensors that a container's next lane must have.
     pub(super) fn sensors_for_next_lane(&self, case: &Inspection, policy: &Policy) -> Vec<Modality> {
         match case.awaits_rescan() {
+            true if !case.has_rescan_order() && self.has_lane_with_sensors(case, &case.required_modalities(policy)) => {
+                case.required_modalities(policy)
+            }
             true => case.rescan_sensors(policy),
             // Prefer one complete pass, because an earlier scan may expire in the meantime.
             false if case.scans.is_empty() || self.has_lane_with_sensors(case, &case.required_modalities(policy)) => {
@@ -221,6 +228,7 @@ impl Ledger {
         }
         if let Some(id) = lane {
             let (no, lane, (_, policy)) = (case.no, self.require_lane(id)?, self.require_policy()?);
+            self.check_not_trial(id, no)?;
             let is_queued = case.stage == Stage::Queued;
             let is_capable = lane.spec.terminal == case.terminal
                 && self.lane_has_sensors(lane, &self.sensors_for_next_lane(case, policy));

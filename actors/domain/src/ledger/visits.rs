@@ -153,8 +153,7 @@ impl Ledger {
         if self.match_announcement_to_visit(open, announcement) != VisitMatch::Later {
             let routing = announcement.manifest.routing();
             let exit = self.unreported_exit(open, &announcement.terminal, routing.arrived);
-            return exit
-                .or_else(|| self.dispute_late_announcement(open, &routing, announcement.manifest.has_document()));
+            return exit.or_else(|| self.dispute_late_announcement(open, &routing, &announcement.manifest));
         } else if self.early_exit_at(open.no).is_some() {
             return Some(self.superseded_event(open));
         }

@@ -95,6 +95,8 @@ pub(crate) struct VisitDocuments<'a> {
     pub(crate) selection_depends_on_goods: bool,
     /// `None` before cluster version 6: older versions compare with the current declarations.
     pub(crate) baseline: Option<&'a Baseline>,
+    /// `false` before cluster version 7: older versions compare headings only in the sensitive HS chapters.
+    pub(crate) compares_headings: bool,
 }
 
 impl VisitDocuments<'_> {
@@ -320,8 +322,10 @@ impl VisitDocuments<'_> {
                 .filter(|(mass, stated)| (1..*mass).contains(stated));
             discrepancies.extend(conflicting_masses.and_then(|(mass, stated)| Discrepancy::from_masses(mass, stated)));
         }
-        discrepancies
-            .extend(goods::disagreements(declarations).map(|detail| Discrepancy::declared(Difference::Goods, detail)));
+        discrepancies.extend(
+            goods::disagreements(declarations, self.compares_headings)
+                .map(|detail| Discrepancy::declared(Difference::Goods, detail)),
+        );
         discrepancies
     }
 

@@ -134,9 +134,11 @@ pub enum Cause {
     /// A notice, given by its id, that an unidentified scan may show the container. Only the ledger itself withdraws
     /// this cause, from cluster version 6.
     Scan(Digest),
+    /// The alarm of this name, which suspends releases until it is acknowledged. From cluster version 7.
+    Alarm(String),
 }
 
-canonical!(enum Cause { 1 => Find(inspection), 2 => List(name), 3 => Scan(notice) });
+canonical!(enum Cause { 1 => Find(inspection), 2 => List(name), 3 => Scan(notice), 4 => Alarm(name) });
 
 impl fmt::Display for Cause {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -144,6 +146,7 @@ impl fmt::Display for Cause {
             Self::Find(no) => write!(f, "the find in {no}"),
             Self::List(name) => write!(f, "the watch list {name}"),
             Self::Scan(_) => f.write_str("an unassigned scan"),
+            Self::Alarm(name) => write!(f, "the alarm {name}"),
         }
     }
 }

@@ -33,6 +33,9 @@ use crate::state::{create_private_dir, io_context, sync_dir, write_durably};
 /// be incomplete, so it must be unchanged for this many times as long.
 pub(super) const AMBIGUOUS_SETTLE_FACTOR: u32 = 5;
 
+/// Transfers write multiples of this size, so a table of such a length has probably stalled, even at the end of a row.
+const TRANSFER_BLOCK_BYTES: usize = 4096;
+
 /// Interval between repeated alarms for a blocked inbox.
 const BLOCKED_ALARM_INTERVAL_MS: u64 = 3_600_000;
 
@@ -275,6 +278,9 @@ fn precheck(partner: &Partner, bytes: &[u8], may_grow: bool) -> PrecheckOutcome 
         _ if partner.is_test => {
             "a test partner's files must be EDIFACT, since other formats cannot be marked as tests".to_owned()
         }
+        _ if may_grow && bytes.len().is_multiple_of(TRANSFER_BLOCK_BYTES) && is_text_table(bytes) => {
+            return PrecheckOutcome::Wait("the table ends at a block boundary, as a stalled transfer does".to_owned());
+        }
         Completeness::Complete | Completeness::Ambiguous => return PrecheckOutcome::Submit,
     };
     PrecheckOutcome::Reject(SyntaxFault::Unspecified, reason)
@@ -352,21 +358,29 @@ async fn process_file(
         failure
     };
     // Never acknowledge an acknowledgement, which would loop forever.
-    if let Some(receipt) = edifact::read_receipt(bytes) {
-        if receipt.rejected && !(partner.is_test && edifact::is_test(bytes)) {
-            let notice = GatewayFault::PartnerRejected.to_rejected_file(file.metadata.ctime().cast_unsigned(), bytes);
-            submit(site, partner, file.delivery_id(), &notice)
+    if let Some(rejections) = edifact::read_rejections(bytes) {
+        let is_rejection = !rejections.is_empty();
+        if is_rejection && !(partner.is_test && edifact::is_test(bytes)) {
+            // The alarm lists the container numbers in the notice, and a rejection often has only our reference.
+            let containers = outbox.borrow_mut().mark_rejected(&rejections)?;
+            let named = String::from_iter(containers.iter().map(|container| format!("\nRFF+EQ:{container}'")));
+            let mut notice =
+                GatewayFault::PartnerRejected.to_rejected_file(file.metadata.ctime().cast_unsigned(), bytes);
+            notice.extend(named.bytes().take(BYTES_MAX.saturating_sub(notice.len())));
+            // A retry may resolve other containers, so the request ID depends on them.
+            let request_id = Digest::of(format!("{}{named}", file.delivery_id()).as_bytes()).to_string();
+            submit(site, partner, format!("edi-{request_id:.40}"), &notice)
                 .await
                 .map_err(add_context)?;
         }
-        let (result, detail) = match receipt.rejected {
+        let (result, detail) = match is_rejection {
             true => (
                 "partner_error",
                 "the partner reports an error in a file that it was sent",
             ),
             false => ("acknowledgement", "the partner acknowledges a file that it was sent"),
         };
-        let reasons = Vec::from_iter(receipt.rejected.then(|| detail.to_owned()));
+        let reasons = Vec::from_iter(is_rejection.then(|| detail.to_owned()));
         archive(gateway, &partner_dir, file, bytes, &reasons)?;
         gateway.report_result(&partner.name, &name, result, detail, json!({}))?;
         return Ok(true);
@@ -548,6 +562,21 @@ mod tests {
         }
         assert!(matches!(
             precheck(&partner, FILE.as_bytes(), true),
+            PrecheckOutcome::Submit
+        ));
+    }
+
+    #[test]
+    fn table_that_ends_at_a_block_boundary_waits_and_is_then_submitted() {
+        let base = tempfile::tempdir().unwrap();
+        let partner = open_outbox(base.path()).partner;
+        let table = format!("Container,Goods\n{}", "MSKU1234565,Tea\n".repeat(300));
+        let stalled = &table.as_bytes()[..TRANSFER_BLOCK_BYTES];
+        assert_eq!(check_completeness(stalled), Completeness::Complete);
+        assert!(matches!(precheck(&partner, stalled, true), PrecheckOutcome::Wait(_)));
+        assert!(matches!(precheck(&partner, stalled, false), PrecheckOutcome::Submit));
+        assert!(matches!(
+            precheck(&partner, table.as_bytes(), true),
             PrecheckOutcome::Submit
         ));
     }

@@ -3,7 +3,7 @@
 //! Sending has three steps: write the files to a staging directory, save the record, and rename the files into the
 //! outbox. After a crash, a recorded file is therefore undelivered if and only if it is still staged.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -24,13 +24,41 @@ const STAGING_DIR: &str = ".staging";
 const RECORD_FILE: &str = "state.json";
 
 /// The last status sent to a partner for a container.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct SentStatus {
     pub(super) inspection: u64,
     pub(super) code: String,
     /// Empty unless the partner gets instructions.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(super) instruction: String,
+    /// The interchange reference, and the message's number in that interchange.
+    #[serde(default)]
+    pub(super) message: Option<(u64, usize)>,
+    #[serde(default)]
+    pub(super) attempt: Attempt,
+    #[serde(default)]
+    pub(super) permit: PermitState,
+}
+
+/// A rejected status is repeated only once, because a partner that rejects everything would cause an endless exchange.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum Attempt {
+    #[default]
+    First,
+    Rejected,
+    Repeated,
+}
+
+/// The state of a container's permit to move.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum PermitState {
+    #[default]
+    Absent,
+    Unused,
+    /// The message says that the permit has ended.
+    Ended,
 }
 
 /// Updates to the sent statuses, by container. `None` removes the entry.
@@ -189,6 +217,57 @@ impl Outbox {
         self.send(Vec::new(), StatusChanges::new(), None)
     }
 
+    /// Marks the current statuses that the partner has rejected, so that the next sync repeats them, and returns their
+    /// containers. A rejection concerns a whole interchange only if it names none of its messages.
+    pub(super) fn mark_rejected(&mut self, rejections: &[Vec<String>]) -> Result<BTreeSet<String>, Failure> {
+        self.recover()?;
+        let (mut by_message, mut by_interchange) = (BTreeMap::new(), BTreeMap::<String, Vec<&String>>::new());
+        for (container, sent) in &self.record.sent {
+            by_message.insert(container.clone(), container);
+            by_message.insert(format!("INSP-{}", sent.inspection), container);
+            if let Some((interchange, number)) = sent.message {
+                by_message.insert(format!("{interchange}{number:06}"), container);
+                by_interchange
+                    .entry(interchange.to_string())
+                    .or_default()
+                    .push(container);
+            }
+        }
+        let mut rejected = BTreeSet::<String>::new();
+        for references in rejections {
+            let references = references.iter().map(|reference| reference.trim_start_matches('0'));
+            let mut named = Vec::from_iter(
+                references
+                    .clone()
+                    .filter_map(|reference| by_message.get(reference).copied()),
+            );
+            if named.is_empty() {
+                named.extend(
+                    references
+                        .filter_map(|reference| by_interchange.remove(reference))
+                        .flatten(),
+                );
+            }
+            rejected.extend(named.into_iter().cloned());
+        }
+        for (container, sent) in &mut self.record.sent {
+            if sent.attempt == Attempt::First && rejected.contains(container) {
+                sent.attempt = Attempt::Rejected;
+            }
+        }
+        self.send(Vec::new(), StatusChanges::new(), None).map(|()| rejected)
+    }
+
+    /// Returns the containers whose status has to be repeated.
+    pub(super) fn rejected_containers(&self) -> BTreeSet<String> {
+        let rejected = self
+            .record
+            .sent
+            .iter()
+            .filter(|(_, sent)| sent.attempt == Attempt::Rejected);
+        rejected.map(|(container, _)| container.clone()).collect()
+    }
+
     pub(super) fn has_acknowledged(&self, delivery_id: &str) -> bool {
         self.record.answered.as_deref() == Some(delivery_id)
     }
@@ -198,11 +277,16 @@ impl Outbox {
     pub(super) fn build_file(
         &mut self,
         message_type: &str,
-        changes: StatusChanges,
+        mut changes: StatusChanges,
         write: impl FnOnce(&OutgoingEnvelope, &Partner) -> Vec<u8>,
     ) -> OutgoingFile {
         let at_ms = time::now();
         self.record.reference = at_ms.max(self.record.reference + 1);
+        for (number, (_, sent)) in (1..).zip(&mut changes) {
+            if let Some(sent) = sent {
+                sent.message = Some((self.record.reference, number));
+            }
+        }
         let envelope = OutgoingEnvelope {
             syntax: self.partner.syntax,
             sender: self.partner.port_address.clone(),
@@ -300,9 +384,9 @@ pub(super) mod tests {
 
     fn status_file(outbox: &mut Outbox, container: &str, code: &str) -> OutgoingFile {
         let sent = SentStatus {
-            instruction: String::new(),
             inspection: 1,
             code: code.to_owned(),
+            ..SentStatus::default()
         };
         outbox.build_file("CUSRES", vec![(container.to_owned(), Some(sent))], |_, _| {
             format!("{container} {code}").into()

@@ -27,7 +27,7 @@ use portcullis_wire::instruction::instruction_text;
 use serde_json::json;
 use tokio::time::timeout;
 
-use super::outbox::{Outbox, SentStatus, StatusChanges};
+use super::outbox::{Attempt, Outbox, OutgoingFile, PermitState, SentStatus, StatusChanges};
 use super::partners::StatusScope;
 use super::recovery::StopReporter;
 use super::stops::{ContainerState, ReadPoint, StopKind, Stops, required_sensors};
@@ -42,7 +42,10 @@ const CONCURRENT_READS: usize = 8;
 /// Interval between re-reads of detained containers while the log is growing.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// Events that change the status, the instruction or the terminal without setting `may_leave`.
-const OTHER_RELEVANT_EVENTS: [&str; 15] = [
+const OTHER_RELEVANT_EVENTS: [&str; 18] = [
+    "move_permitted",
+    "permit_cancelled",
+    "move_started",
     "lane_advised",
     "enqueued",
     "assigned",
@@ -59,6 +62,9 @@ const OTHER_RELEVANT_EVENTS: [&str; 15] = [
     "arrived",
     "routing_changed",
 ];
+
+/// The text of a status that follows the end of an unused permit.
+const PERMIT_ENDED: &str = "NO PERMIT TO MOVE";
 
 /// Maps each container to its latest inspection, or to `None` if it is unknown to the cluster, for example after a
 /// restore.
@@ -131,7 +137,8 @@ impl StatusSyncer {
         }
         let (mut latest, mut failure) = (LatestInspections::new(), None);
         let to_read = match changed.filter(|changed| changed.len() <= MAX_INDIVIDUAL_READS) {
-            Some(changed) => {
+            Some(mut changed) => {
+                changed.extend(outboxes.iter().flat_map(|outbox| outbox.borrow().rejected_containers()));
                 let lifted = self.no_longer_detained(cluster, &outboxes, head.size).await?;
                 &(&changed | &lifted) | &self.alarm_changed
             }
@@ -473,16 +480,22 @@ fn differences(
         // it.
         let instruction = instruction
             .filter(|instruction| instruction.action() != v1::instruction::Action::Leave || status == Status::Released);
-        let current = SentStatus {
+        let last_for_visit = last_sent.filter(|sent| sent.inspection == number);
+        let mut current = SentStatus {
             inspection: number,
             instruction: instruction.map(instruction_text).unwrap_or_default().to_uppercase(),
             code: code.to_string(),
+            permit: permit_state(inspection.as_ref().filter(|_| !status.lifts_hold()), last_for_visit),
+            ..SentStatus::default()
         };
         let is_unchanged = |sent: &SentStatus| {
             (sent.inspection, &sent.code) == (number, &current.code)
                 && (current.instruction.is_empty() || sent.instruction == current.instruction)
+                && (sent.permit, current.permit) != (PermitState::Unused, PermitState::Ended)
         };
-        if !last_sent.is_some_and(is_unchanged) {
+        let unchanged = last_sent.filter(|sent| is_unchanged(sent));
+        if unchanged.is_none_or(|sent| sent.attempt == Attempt::Rejected) {
+            current.attempt = unchanged.map_or(Attempt::First, |_| Attempt::Repeated);
             let report = StatusReport {
                 equipment,
                 inspection: number,
@@ -491,6 +504,9 @@ fn differences(
             reports.push((report, open.then_some(current)));
         } else if !open {
             silent_changes.push((container.clone(), None));
+        } else if let Some(sent) = unchanged.filter(|sent| sent.permit != current.permit) {
+            let permit = current.permit;
+            silent_changes.push((container.clone(), Some(SentStatus { permit, ..sent.clone() })));
         }
     }
     Differences {
@@ -499,6 +515,34 @@ fn differences(
         stops,
         withheld,
     }
+}
+
+/// Returns the state of the permit to move. `held` is `None` if the container needs none, because it may leave.
+fn permit_state(held: Option<&v1::Inspection>, last_sent: Option<&SentStatus>) -> PermitState {
+    match held.map(|case| case.visit.as_ref().and_then(|visit| visit.permit.as_ref())) {
+        Some(Some(permit)) if permit.left_at_ms.is_none() => PermitState::Unused,
+        Some(None) if last_sent.is_some_and(|sent| sent.permit != PermitState::Absent) => PermitState::Ended,
+        _ => PermitState::Absent,
+    }
+}
+
+fn build_status_file(outbox: &mut Outbox, reports: &[(StatusReport, Option<SentStatus>)]) -> OutgoingFile {
+    let changes = reports
+        .iter()
+        .map(|(report, sent)| (report.equipment.to_string(), sent.clone()));
+    let texts = Vec::from_iter(reports.iter().map(|(_, sent)| match sent {
+        None => String::new(),
+        Some(sent) if sent.permit != PermitState::Ended => sent.instruction.clone(),
+        Some(sent) if sent.instruction.is_empty() => PERMIT_ENDED.to_owned(),
+        Some(sent) => format!("{}, {PERMIT_ENDED}", sent.instruction),
+    }));
+    outbox.build_file("CUSRES", changes.collect(), |envelope, partner| {
+        let reports = reports
+            .iter()
+            .zip(&texts)
+            .map(|((report, _), text)| (report, text.as_str()));
+        cusres_with_instructions(envelope, &partner.profile, reports)
+    })
 }
 
 /// Returns whether the container is known only from a scan and should not be reported. A terminal must not block a
@@ -527,16 +571,7 @@ fn send_differences(
     outbox.set_stops(stops);
     let (mut outgoing, mut sent) = (Vec::new(), Vec::new());
     for chunk in reports.chunks(outbox.partner.messages_per_file) {
-        let changes = chunk
-            .iter()
-            .map(|(report, sent)| (report.equipment.to_string(), sent.clone()))
-            .collect();
-        let status_file = outbox.build_file("CUSRES", changes, |envelope, partner| {
-            let reports = chunk
-                .iter()
-                .map(|(report, sent)| (report, sent.as_ref().map_or("", |sent| &sent.instruction)));
-            cusres_with_instructions(envelope, &partner.profile, reports)
-        });
+        let status_file = build_status_file(outbox, chunk);
         sent.push((status_file.name.clone(), chunk.len()));
         outgoing.push(status_file);
     }
@@ -598,6 +633,67 @@ mod tests {
                 .unwrap_or_default()
         };
         states.into_iter().map(step).collect()
+    }
+
+    /// Syncs `cases`, and returns the file that is sent.
+    fn sync(outbox: &mut Outbox, cases: &[v1::Inspection]) -> String {
+        outbox.partner.status_scope = StatusScope::Terminal;
+        let latest = cases.iter().map(|case| (case.equipment_id.clone(), Some(case.clone())));
+        let found = differences(outbox, &latest.collect(), &BTreeSet::new(), ReadPoint::default());
+        let file = build_status_file(outbox, &found.reports);
+        let text = String::from_utf8(file.bytes.clone()).unwrap();
+        outbox.send(vec![file], found.silent_changes, None).unwrap();
+        text
+    }
+
+    #[test]
+    fn rejected_status_is_resolved_by_its_reference_and_repeated_once() {
+        const OTHER: &str = "MSKU1234565";
+        let mut cases = [1, 2].map(|number| inspection_at(number, Stage::Held));
+        cases[1].equipment_id = OTHER.to_owned();
+        for (message, expected) in [
+            ("APERAK'BGM+313+1+9+RE'RFF+ACW:#000002", &[OTHER][..]),
+            (
+                "APERAK'BGM+312+1+9+AP'RFF+ACW:#000002'UNT+4+1'UNH+2+APERAK'RFF+ACW:#000001'ERC+1",
+                &[CONTAINER],
+            ),
+            ("APERAK'BGM+313+1+9+RE'RFF+ACW:12345", &[]),
+            ("CONTRL'UCI+#+A+B+7'UCM+1+CUSRES+7'UCM+2+CUSRES+4", &[OTHER]),
+            ("CONTRL'UCI+0#+A+B+4'UCM+2+CUSRES+4", &[CONTAINER, OTHER]),
+        ] {
+            let base = tempfile::tempdir().unwrap();
+            let mut outbox = open_outbox(base.path());
+            sync(&mut outbox, &cases);
+            let (interchange, _) = outbox.sent_statuses()[OTHER].message.unwrap();
+            let receipt = format!("UNH+1+{message}'UNT+4+1'").replace('#', &interchange.to_string());
+            let rejections = portcullis_edifact::read_rejections(receipt.as_bytes()).unwrap();
+            let rejected = Vec::from_iter(outbox.mark_rejected(&rejections).unwrap());
+            assert_eq!(rejected, expected, "{message}");
+
+            let mut restarted = open_outbox(base.path());
+            assert_eq!(Vec::from_iter(restarted.rejected_containers()), expected);
+            assert_eq!(sync(&mut restarted, &cases).matches("GIS+7").count(), expected.len());
+            assert_eq!(restarted.mark_rejected(&[rejected]).unwrap().len(), expected.len());
+            assert!(!sync(&mut restarted, &cases).contains("GIS"));
+        }
+    }
+
+    #[test]
+    fn end_of_an_unused_permit_repeats_the_hold() {
+        let base = tempfile::tempdir().unwrap();
+        let mut outbox = open_outbox(base.path());
+        let (unused, used) = (Some(None), Some(Some(1)));
+        let sent = [None, unused, None, None, unused, used, None].map(|permit| {
+            let mut case = inspection_at(1, Stage::Held);
+            case.visit.get_or_insert_default().permit = permit.map(|left_at_ms| v1::Permit {
+                left_at_ms,
+                ..Default::default()
+            });
+            let file = sync(&mut outbox, &[case]);
+            file.contains("GIS+7")
+                .then(|| file.contains("FTX+HAN+++NO PERMIT TO MOVE'"))
+        });
+        assert_eq!(sent, [Some(false), None, Some(true), None, None, None, None]);
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! Fallback behaviour while the personal data store is unavailable. A write that stops a container from leaving, such
 //! as a hold, still takes effect. Its free text is withheld or stored later. Any other write is refused, and an alarm
-//! lists the affected open containers.
+//! lists the affected open containers. Unless the write reported an exit, that alarm suspends their releases.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -11,8 +11,10 @@ use portcullis_domain::command::{ClusterCommand, CommandBody};
 use portcullis_domain::detail;
 use portcullis_domain::detail::Value;
 use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::finding::FindingCode;
 use portcullis_domain::id::{Digest, InspectionNo, TerminalId};
 use portcullis_domain::inspection::Inspection;
+use portcullis_domain::version::Rule;
 use portcullis_personal::{Kind, Record};
 use portcullis_proto::v1::WriteWarning;
 use tokio::sync::Notify;
@@ -37,8 +39,9 @@ const STORE_TIMEOUT_DIVISOR: u32 = 4;
 pub(super) struct Backlog {
     notes: Mutex<BTreeMap<Digest, Arc<Record>>>,
     added: Notify,
-    /// Open inspections already listed in an alarm, so that client retries do not raise it again.
-    reported: Mutex<BTreeSet<InspectionNo>>,
+    /// Open inspections already listed in an alarm, so that client retries do not raise it again. The flag says
+    /// whether the entry suspended the release.
+    reported: Mutex<BTreeSet<(InspectionNo, bool)>>,
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -125,18 +128,52 @@ impl PersonalData {
     }
 
     /// Raises an alarm if a store fault caused a message about `containers` to be refused, because screening the
-    /// message might have led to a hold on them.
+    /// message might have led to a hold on them. Their releases are suspended until it is acknowledged.
     pub(crate) async fn report_refused_message(&self, containers: &[EquipmentId], refusal: &Status) {
+        self.report_refusal(containers, refusal, true).await;
+    }
+
+    /// Like [`Self::report_refused_message`], with a flag for each container whose exit was reported. An exit suspends
+    /// nothing, because its retry would then count as an exit without a release.
+    pub(crate) async fn report_refused_items(&self, items: &[(EquipmentId, bool)], refusal: &Status) {
+        for suspends in [true, false] {
+            let containers = Vec::from_iter(
+                items
+                    .iter()
+                    .filter(|(_, is_exit)| *is_exit != suspends)
+                    .map(|(id, _)| id.clone()),
+            );
+            self.report_refusal(&containers, refusal, suspends).await;
+        }
+    }
+
+    async fn report_refusal(&self, containers: &[EquipmentId], refusal: &Status, suspends: bool) {
         let (shared, view) = (&*self.0, self.0.consensus.view());
+        let suspends = suspends && view.ledger.is_rule_active(Rule::DoubtsSuspendReleases);
         if !refusal.message().contains(UNAVAILABLE) || !shared.peers.any_store_impaired() {
             return;
         }
         let mut terminals: BTreeMap<&TerminalId, BTreeMap<InspectionNo, &str>> = BTreeMap::new();
         {
             let mut reported = lock(&shared.backlog.reported);
-            reported.retain(|no| view.ledger.inspection(*no).is_some());
+            // An acknowledgement removes the finding, and the next refusal must suspend the release again.
+            let is_in_doubt = |case: &Inspection| {
+                case.findings
+                    .iter()
+                    .any(|item| item.code == FindingCode::ReleaseInDoubt)
+            };
+            let is_alarmed = |case: &Inspection| {
+                view.ledger
+                    .alarms()
+                    .is_raised(&AlarmKey::Refused(case.terminal.clone()))
+            };
+            reported.retain(|(no, suspended)| {
+                view.ledger.inspection(*no).is_some_and(|case| {
+                    !suspended || is_in_doubt(case) || (is_alarmed(case) && !view.ledger.may_leave(case))
+                })
+            });
             for case in containers.iter().filter_map(|id| view.ledger.open_inspection(id)) {
-                if !reported.contains(&case.no) {
+                if !reported.contains(&(case.no, suspends)) {
                     terminals
                         .entry(&case.terminal)
                         .or_default()
@@ -151,11 +188,11 @@ impl PersonalData {
             }
             let mut commands = Vec::new();
             for chunk in Vec::from_iter(cases.values().copied()).chunks(MAX_CONTAINERS_PER_ALARM_ENTRY) {
-                let detail = detail!(
-                    "personal-store-refused-message",
-                    containers = Value::names(chunk),
-                    total = cases.len()
-                );
+                let (containers, total) = (Value::names(chunk), cases.len());
+                let detail = match suspends {
+                    true => detail!("personal-store-refused-change", containers, total),
+                    false => detail!("personal-store-refused-message", containers, total),
+                };
                 let alarm = alarm.clone();
                 commands.push(command_without_timestamp(
                     CommandBody::Cluster(ClusterCommand::raise_alarm(alarm, detail)),
@@ -163,7 +200,7 @@ impl PersonalData {
                 ));
             }
             if shared.consensus.propose(commands).await.iter().all(Result::is_ok) {
-                lock(&shared.backlog.reported).extend(cases.keys());
+                lock(&shared.backlog.reported).extend(cases.keys().map(|no| (*no, suspends)));
             }
         }
     }

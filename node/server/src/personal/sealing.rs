@@ -220,6 +220,13 @@ fn container_of(body: &ExternalBody) -> Option<&EquipmentId> {
     }
 }
 
+fn is_exit(body: &ExternalBody) -> bool {
+    match body {
+        ExternalBody::Document(command) => command.is_exit(),
+        other => matches!(other, ExternalBody::Visit(VisitCommand::RecordExit { .. })),
+    }
+}
+
 /// Builds the record for an unsealed party. Its id equals the ledger's commitment.
 fn unsealed_record(party: &Party) -> Option<Arc<Record>> {
     match &party.identity {
@@ -287,9 +294,10 @@ impl PersonalData {
             let containers = Vec::from_iter(
                 affected
                     .iter()
-                    .filter_map(|index| container_of(&commands[*index].body).cloned()),
+                    .map(|index| &commands[*index].body)
+                    .filter_map(|body| Some((container_of(body)?.clone(), is_exit(body)))),
             );
-            Box::pin(self.report_refused_message(&containers, &status)).await;
+            Box::pin(self.report_refused_items(&containers, &status)).await;
             sealed.failure = Some((status, affected));
         }
         sealed

@@ -234,11 +234,24 @@ async fn read_and_apply(
         is_readable: true,
         is_original_stored: false,
     };
+    // Applying consumes the commands.
+    let exits = std::collections::BTreeSet::from_iter(
+        document
+            .messages
+            .iter()
+            .flat_map(|message| &message.items)
+            .filter(|item| item.command.as_ref().is_some_and(|command| command.is_exit()))
+            .map(|item| item.result.equipment_id.clone()),
+    );
     if let Err(status) = attempt.apply(&mut document.messages).await {
         let items = document.messages.iter().flat_map(|message| &message.items);
         let unapplied = items.filter(|item| item.result.applied.is_none());
-        let containers = Vec::from_iter(unapplied.filter_map(|item| item.result.equipment_id.parse().ok()));
-        Box::pin(core.personal.report_refused_message(&containers, &status)).await;
+        let containers = Vec::from_iter(
+            unapplied
+                .map(|item| &item.result.equipment_id)
+                .filter_map(|id| Some((id.parse().ok()?, exits.contains(id)))),
+        );
+        Box::pin(core.personal.report_refused_items(&containers, &status)).await;
         return Err(status);
     }
     redact::redact_results(core, rpc, &mut document.messages).await?;

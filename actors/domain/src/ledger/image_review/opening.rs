@@ -90,7 +90,7 @@ impl Ledger {
                 && self
                     .cases
                     .get(inspection)
-                    .is_some_and(|case| case.stage == Stage::Released),
+                    .is_some_and(|case| case.stage == Stage::Released && !case.is_trial_image(task.source)),
             task,
         }
     }

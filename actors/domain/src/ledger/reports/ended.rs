@@ -159,6 +159,7 @@ impl Ledger {
             is_selection_final: true,
             selection_depends_on_goods: true,
             baseline: visit.baseline.as_ref(),
+            compares_headings: self.compares_headings(),
             ..VisitDocuments::default()
         };
         let same_kind = || {

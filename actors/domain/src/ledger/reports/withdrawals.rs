@@ -59,7 +59,7 @@ impl Ledger {
                 return refuse(RefusalReason::WrongStage, "inspection", detail);
             }
             Cause::Find(no) => self.agency_holds.has_find_of(*no),
-            Cause::Scan(_) => false,
+            Cause::Scan(_) | Cause::Alarm(_) => false,
         };
         let stopped_count = self.inspections_stopped_by(&cause).count() as u64;
         if !is_in_force && stopped_count == 0 {
@@ -121,7 +121,7 @@ impl Ledger {
         match &cause {
             Cause::Find(no) => self.agency_holds.remove_finds_of(*no),
             Cause::List(name) => self.delete_watch_list(name),
-            Cause::Scan(_) => {}
+            Cause::Scan(_) | Cause::Alarm(_) => {}
         }
         self.recheck_agency_holds_where(|case| is_stopped_by(case, &cause));
         self.reconciliation.withdrawals.requests.remove(&cause);
@@ -157,7 +157,12 @@ impl Ledger {
     /// Returns the event that removes a withdrawn cause from an inspection, if any.
     pub(in crate::ledger) fn cause_removal_event(&self, case: &Inspection) -> Option<Event> {
         let mut withdrawn = self.reconciliation.withdrawals.withdrawn.keys();
-        let cause = withdrawn.find(|cause| is_stopped_by(case, cause))?.clone();
+        let cause = withdrawn.find(|cause| is_stopped_by(case, cause))?;
+        Some(self.cause_removed_event(case, cause.clone()))
+    }
+
+    /// Returns the event that removes `cause`, with the stage that the container has without it.
+    pub(in crate::ledger) fn cause_removed_event(&self, case: &Inspection, cause: Cause) -> Event {
         let selection = case
             .targeting
             .selection
@@ -201,13 +206,13 @@ impl Ledger {
                 }
             }
         };
-        Some(Event::CauseRemoved {
+        Event::CauseRemoved {
             inspection: case.no,
             equipment: case.equipment.clone(),
             cause,
             controls,
             stage: stage.filter(|stage| *stage != case.stage),
-        })
+        }
     }
 
     /// Returns the checks (controls) that the container still needs without its hits on withdrawn lists. These exclude
@@ -245,7 +250,7 @@ fn is_stopped_by(case: &Inspection, cause: &Cause) -> bool {
                     .as_ref()
                     .is_some_and(|find| find.inspection == *no)
         }
-        Cause::Scan(_) => false,
+        Cause::Scan(_) | Cause::Alarm(_) => false,
         Cause::List(name) => case.open_hits().any(|hit| hit.list == *name),
     }
 }

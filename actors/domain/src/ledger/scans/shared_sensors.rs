@@ -2,7 +2,7 @@
 
 use super::{EVIDENCE_MAX, SCANS_MAX};
 use crate::ledger::Ledger;
-use crate::screening::inspection::Inspection;
+use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::Policy;
 use crate::sensing::evidence::Modality;
 use crate::sensing::lane::Lane;
@@ -11,7 +11,12 @@ impl Ledger {
     /// Whether any single lane at the container's terminal has all of `sensors`.
     pub(in crate::ledger) fn has_lane_with_sensors(&self, case: &Inspection, sensors: &[Modality]) -> bool {
         let mut lanes = self.lanes.values();
-        lanes.any(|lane| lane.spec.terminal == case.terminal && self.lane_has_sensors(lane, sensors))
+        lanes.any(|lane| lane.spec.terminal == case.terminal && self.can_satisfy(lane, sensors))
+    }
+
+    /// Whether a lane has all of `sensors`, and is no trial lane.
+    pub(in crate::ledger) fn can_satisfy(&self, lane: &Lane, sensors: &[Modality]) -> bool {
+        self.lane_has_sensors(lane, sensors) && !self.is_trial_lane(lane.spec.id)
     }
 
     /// Returns the required sensors that the container's next pass must supply, because its scans do not cover them.
@@ -36,7 +41,10 @@ impl Ledger {
         let is_waiting =
             case.is_before_pass() && case.stage.lane() != Some(lane.spec.id) && !self.awaits_selection(case);
         let has_room = case.scans.len() < SCANS_MAX && case.evidence.len() < EVIDENCE_MAX;
-        if !is_waiting || !has_room || case.is_exercise() || lane.spec.terminal != case.terminal {
+        if self.is_trial_lane(lane.spec.id) {
+            // Like an installed scanner, a trial lane records whatever drives through.
+            return has_room && !case.is_exercise() && !matches!(case.stage, Stage::InPass { .. });
+        } else if !is_waiting || !has_room || case.is_exercise() || lane.spec.terminal != case.terminal {
             return false;
         }
         let required = case.required_modalities(policy);

@@ -14,7 +14,7 @@ use crate::screening::gate::Blocker;
 use crate::screening::image_review::ImageVerdict;
 use crate::screening::inspection::Inspection;
 use crate::screening::policy::Tier;
-use crate::screening::selection::{DailyCounts, Ground, Hold, Selection};
+use crate::screening::selection::{Controls, DailyCounts, Ground, Hold, Selection};
 use crate::screening::targeting::{Action, ApprovalRequest, DrawKey, RuleRecord, WatchList};
 use crate::screening::visit::Cause;
 
@@ -216,14 +216,40 @@ impl Ledger {
                 .any(|item| !matches!(item, Blocker::Manifest | Blocker::HouseBills));
             drop_dismissed_hits(case, &mut selection);
         }
+        self.store_carried_selection(case.equipment.clone(), no, selection, at);
+    }
+
+    /// Adds `controls` to those that the container's next visit inherits.
+    pub(in crate::ledger) fn carry_over_controls(
+        &mut self,
+        from: InspectionNo,
+        equipment: &EquipmentId,
+        controls: &Controls,
+    ) {
+        let (now, earlier) = (self.now, self.targeting.carried_selections.get_mut(equipment));
+        if let Some(earlier) = earlier.filter(|earlier| now.millis_since(earlier.at) <= SELECTION_CARRY_OVER_MS) {
+            Arc::make_mut(&mut earlier.selection).controls.add(controls);
+        } else if let Some(mut selection) = self.policy.map(empty_selection) {
+            selection.controls.add(controls);
+            self.store_carried_selection(equipment.clone(), from, Arc::new(selection), now);
+        }
+    }
+
+    fn store_carried_selection(
+        &mut self,
+        equipment: EquipmentId,
+        inspection: InspectionNo,
+        selection: Arc<Selection>,
+        at: Timestamp,
+    ) {
         let targeting = &mut self.targeting;
         let carried = CarriedSelection {
-            inspection: no,
+            inspection,
             selection,
             at,
         };
-        targeting.carried_selections.insert(case.equipment.clone(), carried);
-        targeting.withdrawals.push_back((at, case.equipment.clone()));
+        targeting.carried_selections.insert(equipment.clone(), carried);
+        targeting.withdrawals.push_back((at, equipment));
         while let Some((withdrawn_at, equipment)) = targeting.withdrawals.front()
             && at.millis_since(*withdrawn_at) > SELECTION_CARRY_OVER_MS
         {

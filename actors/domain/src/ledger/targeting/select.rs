@@ -342,9 +342,13 @@ impl Ledger {
             .map(|modality| policy.sensor_for(*modality))
             .collect();
         let mut lanes = self.lanes.values().filter(|lane| lane.spec.terminal == case.terminal);
-        let scanners = || self.scanners().filter(|item| item.spec.terminal == case.terminal);
+        let scanners = || {
+            self.scanners().filter(|item| {
+                item.spec.terminal == case.terminal && item.lane().is_none_or(|lane| !self.is_trial_lane(lane))
+            })
+        };
         extra_sensors.is_empty()
-            || lanes.any(|lane| self.lane_has_sensors(lane, &all_sensors))
+            || lanes.any(|lane| self.can_satisfy(lane, &all_sensors))
             || all_sensors
                 .iter()
                 .all(|sensor| scanners().any(|item| item.provides(sensor)) || self.can_add_pass_with(case, *sensor))

@@ -11,9 +11,9 @@ use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::routing::{ArrivalMode, Direction, Routing, VesselCall, search_key};
 use crate::ledger::Ledger;
 use crate::ledger::announcements::document_reference;
-use crate::ledger::documents::{is_for_another_voyage, rolled_manifest_index};
+use crate::ledger::documents::{is_for_another_voyage, is_revision_of, rolled_manifest_index};
 use crate::log::event::Event;
-use crate::screening::inspection::Inspection;
+use crate::screening::inspection::{Inspection, Stage};
 
 /// A container that was due more than 7 days ago is presumed to have been in the port.
 const PRESUMED_STAY_MS: u64 = 7 * 24 * 3600 * 1000;
@@ -45,7 +45,16 @@ impl Ledger {
     ) -> VisitMatch {
         let (manifest, new_routing) = (&announcement.manifest, announcement.manifest.routing());
         let involves_exercise = open.is_exercise() || is_exercise(&announcement.findings);
-        if !involves_exercise && self.follows_early_exit(open, announcement) && self.may_be_superseded(open) {
+        // A visit with bills goes to review instead, because holds on them would miss a new visit.
+        let is_next_load = || {
+            self.may_be_next_load(open, manifest)
+                && open.routing().bills.is_empty()
+                && announcement.terminal == open.terminal
+        };
+        if !involves_exercise
+            && (self.follows_early_exit(open, announcement) || is_next_load())
+            && self.may_be_superseded(open)
+        {
             VisitMatch::Later
         } else if involves_exercise || new_routing.is_empty() {
             VisitMatch::Same
@@ -80,6 +89,51 @@ impl Ledger {
             && known_routing.same_call(&new_manifest.routing) != Some(true)
     }
 
+    /// Whether a new document declares a released load once more, after the usual stay, and no voyage, bill, seal or
+    /// reference links it to the visit. A document of another kind, such as the declaration after a manifest, is
+    /// routine. Once the release is no longer trusted, [`Self::dispute_late_announcement`] applies instead.
+    pub(in crate::ledger) fn may_be_next_load_ungated(&self, open: &Inspection, new: &PackedManifest) -> bool {
+        if open.stage != Stage::Released
+            || !(PRESUMED_STAY_MS..=self.release_trusted_ms(open, new)).contains(&self.idle_ms(open))
+        {
+            return false;
+        }
+        let is_linked = |old: &PackedManifest| {
+            (new.has_document() && old.document == new.document)
+                || document_reference(new).is_some_and(|reference| document_reference(old) == Some(reference))
+                || is_revision_of(old, new)
+                || old
+                    .seals
+                    .iter()
+                    .any(|seal| new.seals.iter().any(|other| search_key(seal) == search_key(other)))
+        };
+        let is_repeated = |old: &PackedManifest| {
+            declares_goods(old)
+                && DocumentKind::of(old) == DocumentKind::of(new)
+                && self.is_harmless_correction(new, old)
+        };
+        let routing = new.routing();
+        declares_goods(new)
+            && routing.call().is_none()
+            && routing.arrived.is_none()
+            && routing.bills.is_empty()
+            && open.visit.valid_permit(self.now).is_none()
+            && !open.accepted_documents().any(is_linked)
+            && open.individual_declarations().iter().any(is_repeated)
+    }
+
+    /// Returns how long a visit may be idle before `new` sends its release back for review.
+    fn release_trusted_ms(&self, open: &Inspection, new: &PackedManifest) -> u64 {
+        // Declarations and yard lists routinely follow an arrival, but an announcement without a document does not, so
+        // it casts doubt on the release sooner.
+        let is_repeat = !new.has_document() && open.visit.arrival.is_some();
+        self.legacy_release_trusted_ms().unwrap_or(if is_repeat {
+            ROLLOVER_WINDOW_MS
+        } else {
+            RELEASE_TRUSTED_MS
+        })
+    }
+
     /// Returns the event that revokes the release of a container that arrives a second time. No new visit is opened,
     /// because a bare arrival has no document.
     pub(super) fn dispute_second_arrival(&self, open: &Inspection, mode: ArrivalMode) -> Option<Event> {
@@ -100,17 +154,11 @@ impl Ledger {
         &self,
         open: &Inspection,
         new: &Routing,
-        has_document: bool,
+        manifest: &PackedManifest,
     ) -> Option<Event> {
-        // Declarations and yard lists routinely follow an arrival, but an announcement without a document does not, so
-        // it casts doubt on the release sooner.
-        let is_repeat = !has_document && open.visit.arrival.is_some();
-        let trusted_ms = self.legacy_release_trusted_ms().unwrap_or(if is_repeat {
-            ROLLOVER_WINDOW_MS
-        } else {
-            RELEASE_TRUSTED_MS
-        });
-        if new.inbound.is_some() || !self.is_revocable(open) || self.idle_ms(open) <= trusted_ms {
+        let is_trusted =
+            || self.idle_ms(open) <= self.release_trusted_ms(open, manifest) && !self.may_be_next_load(open, manifest);
+        if new.inbound.is_some() || !self.is_revocable(open) || is_trusted() {
             return None;
         }
         let known = open.routing();

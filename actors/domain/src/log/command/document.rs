@@ -146,6 +146,14 @@ pub struct StoredDocument {
 canonical!(struct StoredDocument { digest, names, inspections });
 
 impl DocumentCommand {
+    /// Whether the command reports that a container has left its terminal.
+    pub fn is_exit(&self) -> bool {
+        match self {
+            Self::Report(command) => command.report.kind.is_exit(),
+            other => matches!(other, Self::Exit { .. } | Self::GateOut { .. }),
+        }
+    }
+
     /// Whether the request id alone identifies this command.
     pub(crate) fn is_content_addressed(&self) -> bool {
         !matches!(self, Self::Begin { .. })

@@ -33,11 +33,16 @@ impl Inspection {
             Event::ImageReviewSettled {
                 review, outcome, stage, ..
             } => {
+                let is_failed_trial = outcome == Some(ImageVerdict::Unreadable)
+                    && self
+                        .image_review(review)
+                        .is_some_and(|open| self.is_trial_image(open.task.source));
                 if let Some(review) = self.image_reviews.iter_mut().find(|existing| existing.id == review) {
                     (review.settled, review.outcome) = (Some((position.entry, position.at)), outcome);
+                    review.overruled |= is_failed_trial;
                 }
                 self.overrule_reviews_of_replaced_files();
-                if outcome > Some(ImageVerdict::Clear) {
+                if outcome > Some(ImageVerdict::Clear) && !is_failed_trial {
                     self.cancel_unused_permit();
                 }
                 self.stage = stage.unwrap_or(self.stage);

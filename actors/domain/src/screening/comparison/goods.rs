@@ -136,10 +136,10 @@ fn is_misspelling_of(word: &str, known: &str) -> bool {
 
 /// Compares each declaration and outbound manifest with the carrier's manifests, and describes each disagreement.
 ///
-/// Carriers often give a code only for the main goods, and that code is often imprecise, so one shared HS chapter
-/// counts as agreement. Goods without a code match anything.
-pub(super) fn disagreements(documents: &[PackedManifest]) -> impl Iterator<Item = Detail> {
-    documents.iter().filter_map(|document| {
+/// Carriers often give a code only for the main goods, so one shared class counts as agreement. Goods without a code
+/// match anything, and a bare chapter matches all its headings.
+pub(super) fn disagreements(documents: &[PackedManifest], by_heading: bool) -> impl Iterator<Item = Detail> {
+    documents.iter().filter_map(move |document| {
         let is_declaration = match DocumentKind::of(document) {
             DocumentKind::Declaration => true,
             DocumentKind::CargoManifest if document.routing.is_outbound() => false,
@@ -154,8 +154,8 @@ pub(super) fn disagreements(documents: &[PackedManifest]) -> impl Iterator<Item 
                 }
         };
         let (carrier_classes, stated_classes) = (
-            hs_classes(documents.iter().filter(covers_same_cargo))?,
-            hs_classes([document].into_iter())?,
+            hs_classes(documents.iter().filter(covers_same_cargo), by_heading)?,
+            hs_classes([document].into_iter(), by_heading)?,
         );
         let is_stated = |class: &&str| {
             stated_classes
@@ -180,15 +180,16 @@ pub(super) fn disagreements(documents: &[PackedManifest]) -> impl Iterator<Item 
     })
 }
 
-/// Returns the goods' HS chapters, or headings for sensitive chapters. Returns `None` if there are no goods or any item
-/// lacks a code.
-fn hs_classes<'a>(documents: impl Iterator<Item = &'a PackedManifest>) -> Option<BTreeSet<&'a str>> {
+/// Returns the goods' HS headings or, without `by_heading`, their chapters unless those are sensitive. Returns `None`
+/// if there are no goods or any item lacks a code.
+fn hs_classes<'a>(documents: impl Iterator<Item = &'a PackedManifest>, by_heading: bool) -> Option<BTreeSet<&'a str>> {
     let class = |item: &'a GoodsItem| {
         let code = item.commodity_code.as_str();
         let chapter = code.get(..2)?;
         Some(
             code.get(..4)
-                .filter(|_| SENSITIVE_CHAPTERS.contains(&chapter))
+                // No heading ends in 00; such a code is a chapter padded with zeros.
+                .filter(|heading| (by_heading && !heading.ends_with("00")) || SENSITIVE_CHAPTERS.contains(&chapter))
                 .unwrap_or(chapter),
         )
     };

@@ -168,8 +168,17 @@ fn additional_consignment_is_compared_with_plan_in_any_order(version: Version) {
 }
 
 #[apply(from_v4!)]
-fn hs_chapter_mismatch_between_declaration_and_manifest_is_reviewed_in_either_order(version: Version) {
-    for (code, differs) in [(RIFLES, true), ("090240", false), ("", false)] {
+fn hs_mismatch_between_declaration_and_manifest_is_reviewed_in_either_order(version: Version) {
+    let by_heading = version >= Rule::DoubtsSuspendReleases.since();
+    for (code, differs) in [
+        (RIFLES, true),
+        ("090240", by_heading),
+        ("091020", by_heading),
+        ("090121", false),
+        ("090000", false),
+        ("09", false),
+        ("", false),
+    ] {
         let declared = goods_document("wco-dm/3.6", "D", code, 12, "BR");
         for documents in [[manifest("1"), declared.clone()], [declared.clone(), manifest("1")]] {
             let mut port = port_without_scan_budget(version);

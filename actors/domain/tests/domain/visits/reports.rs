@@ -342,7 +342,16 @@ fn goods_changed_via_cancellation_or_within_sensitive_hs_chapter_block_release(v
     assert_eq!(port.profile_and_select(CONTAINER), Stage::Queued);
     for (container, manifest_code, declaration_code, expected) in [
         (CONTAINER_2, "9307", RIFLES, Stage::Queued),
-        (CONTAINER_3, "0902", COFFEE, Stage::Released),
+        (
+            CONTAINER_3,
+            "0902",
+            COFFEE,
+            if version >= Rule::DoubtsSuspendReleases.since() {
+                Stage::Queued
+            } else {
+                Stage::Released
+            },
+        ),
     ] {
         send(&mut port, container, cuscar("M", manifest_code, 12));
         assert_eq!(

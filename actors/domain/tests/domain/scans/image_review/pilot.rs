@@ -10,14 +10,14 @@ use portcullis_domain::ruling::FourEyesRule;
 use portcullis_driver::from_v6;
 
 use super::*;
-use crate::scans::lanes::set_observe_only;
+use crate::scans::lanes::{set_observe_only, start_pilot};
 
 /// The lane of the scanner `north-1`.
 const LANE: LaneId = LaneId(9001);
 
 fn pilot_port(version: Version) -> Port {
     let mut port = port_with_image_review(version, None);
-    set_observe_only(&mut port, LANE);
+    start_pilot(&mut port, LANE);
     port
 }
 
