@@ -3,16 +3,19 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use portcullis_domain::command::AbortCause;
+use portcullis_domain::command::{AbortCause, ActorBody};
 use portcullis_domain::equipment::EquipmentId;
-use portcullis_domain::evidence::Evidence;
+use portcullis_domain::evidence::{Evidence, Modality};
 use portcullis_domain::finding::Finding;
 use portcullis_domain::fusion::{FusionCase, FusionRule};
-use portcullis_domain::id::{DeviceId, Digest, InspectionNo, PassNo, SampleNo, Timestamp};
+use portcullis_domain::id::{DeviceId, Digest, InspectionNo, LaneId, PassNo, SampleNo, Timestamp};
 use portcullis_domain::inspection::Inspection;
+use portcullis_domain::ledger::Ledger;
 use portcullis_domain::policy::Policy;
 use portcullis_domain::reading::SignedReading;
+use portcullis_domain::scan::Scan;
 use portcullis_domain::scans::FIRST_SCAN_PASS;
+use portcullis_domain::version::Rule;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 use tokio::time::error::Elapsed;
@@ -108,6 +111,27 @@ impl ActivePass {
             .values_mut()
             .filter_map(SensorSession::take_readings)
             .collect()
+    }
+
+    /// Returns the command that ends the pass with this evidence.
+    pub(crate) fn final_command(&self, ledger: &Ledger, lane: LaneId, evidence: Vec<Evidence>) -> ActorBody {
+        let (inspection, pass) = (self.inspection, self.pass);
+        if !ledger.is_rule_active(Rule::TransportsAgree) {
+            return ActorBody::RecordEvidence {
+                inspection,
+                pass,
+                evidence,
+                completes_pass: true,
+            };
+        }
+        let fingerprint = [Modality::Radiography, Modality::RadiographyAbove]
+            .into_iter()
+            .find_map(|view| {
+                let image = evidence.iter().find(|item| item.modality == view)?;
+                self.sessions.get(&image.readings.as_ref()?.device)?.fingerprint()
+            });
+        let scan = Scan::of_live_pass(lane, (inspection, pass), self.equipment.clone(), fingerprint);
+        ActorBody::live_pass(inspection, scan, evidence)
     }
 
     /// Returns the sensors' evidence, ordered by device id, with the pass-wide findings added.

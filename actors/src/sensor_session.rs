@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use portcullis_detectors::algorithm::{self, Algorithm, Input};
 use portcullis_detectors::radiography::ImageScoring;
-use portcullis_detectors::{DeclaredContainer, Interpretation, Interpreter, Trajectory};
+use portcullis_detectors::{DeclaredContainer, Interpretation, Interpreter, Trajectory, fingerprint};
 use portcullis_domain::codec::to_bytes;
 use portcullis_domain::detail;
 use portcullis_domain::detail::Detail;
@@ -17,7 +17,10 @@ use portcullis_domain::id::{DeviceId, Digest, InspectionNo, PassNo, SampleNo, Ti
 use portcullis_domain::ledger::DeviceMark;
 use portcullis_domain::message::{DeviceReason, PassReport, RefusedReadings};
 use portcullis_domain::policy::Policy;
-use portcullis_domain::reading::{RadiationSample, Reading, ReadingContent, ReadingRejection, SignedReading};
+use portcullis_domain::reading::{
+    ImageStrip, RadiationSample, Reading, ReadingContent, ReadingRejection, SignedReading,
+};
+use portcullis_domain::scan::Fingerprint;
 
 use crate::algorithms::AlgorithmInput;
 use crate::block_in_place::{block_in_place, block_in_place_if};
@@ -131,6 +134,8 @@ pub(crate) struct SensorSession {
     /// The external algorithms that take this sensor as input, and the readings collected for them.
     algorithms: Vec<Algorithm>,
     algorithm_input: Vec<ReadingContent>,
+    /// The image so far, kept for its fingerprint.
+    strips: Vec<ImageStrip>,
 }
 
 impl SensorSession {
@@ -168,6 +173,7 @@ impl SensorSession {
             refused: Vec::new(),
             algorithms: Vec::new(),
             algorithm_input: Vec::new(),
+            strips: Vec::new(),
         };
         for reading in pre_pass.take() {
             session.push_pre_pass(reading);
@@ -344,6 +350,14 @@ impl SensorSession {
         self.bytes += stored_size(&reading.signed);
         self.accepted_count += 1;
         self.readings.push(reading.signed);
+        if let ReadingContent::ImageStrip(strip) = reading.reading.content {
+            self.strips.push(strip);
+        }
+    }
+
+    /// Returns the fingerprint of the sensor's image, if it sent one.
+    pub(crate) fn fingerprint(&self) -> Option<Fingerprint> {
+        block_in_place_if(!self.strips.is_empty(), || fingerprint::of_strips(&self.strips))
     }
 
     /// Counts a rejected reading and adds the finding for its rejection reason. A stray reading, such as a duplicate or

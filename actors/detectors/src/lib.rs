@@ -29,6 +29,7 @@
 pub mod algorithm;
 mod compat;
 pub mod custom;
+pub mod fingerprint;
 mod interpretation;
 mod interpreter;
 mod learned;

@@ -88,6 +88,7 @@ fn inspection(staggered: bool) -> Inspection {
         stage: Stage::Released,
         passes: PassNo(1),
         pass_epoch: Epoch(1),
+        live_passes: Default::default(),
         pass_complete: true,
         evidence: evidence.collect(),
         conclusion: None,

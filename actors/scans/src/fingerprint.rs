@@ -1,58 +1,35 @@
-//! Perceptual hashing of X-ray images. See `docs/adr/scans.md` for accuracy measurements.
+//! Fingerprints of scanner files.
 
-use portcullis_domain::id::Digest;
+pub(crate) use portcullis_detectors::fingerprint::exact;
+use portcullis_detectors::fingerprint::of_pixels;
 use portcullis_domain::scan::Fingerprint;
 
 use crate::scan_file::Scan;
 
-/// Width of the grid of cells to which an image is reduced.
-const COLUMNS: usize = 64;
-/// Height of that grid.
-const ROWS: usize = 32;
-
-/// Returns the perceptual hash of `scan`, falling back to an exact hash of its pixels.
 pub(crate) fn compute(scan: &Scan) -> Fingerprint {
-    let bytes = || Vec::from_iter(scan.pixels.iter().flat_map(|pixel| pixel.to_le_bytes()));
-    perceptual(scan).unwrap_or_else(|| exact(Digest::of(&bytes())))
+    of_pixels(scan.width as usize, scan.height as usize, &scan.pixels)
 }
 
-/// Returns a fingerprint that matches only fingerprints built from the same digest.
-pub(crate) fn exact(digest: Digest) -> Fingerprint {
-    let halves = [digest.0, Digest::of(&digest.0).0];
-    Fingerprint(std::array::from_fn(|index| halves.as_flattened()[index]))
-}
+#[cfg(test)]
+mod tests {
+    use portcullis_detectors::fingerprint::of_strips;
+    use portcullis_domain::reading::ImageStrip;
 
-/// Reduces the middle half of the image's rows to a grid, and stores one bit per 2x2 block of cells: the sign of its
-/// diagonal Haar coefficient. That coefficient ignores horizontal and vertical lines, such as the roofs, floors and
-/// posts that all containers have. Returns `None` if the image has too little structure to be distinctive.
-fn perceptual(scan: &Scan) -> Option<Fingerprint> {
-    let (width, height) = (scan.width as usize, scan.height as usize);
-    let (top, rows) = (height / 4, height / 2);
-    if width < COLUMNS || rows < ROWS {
-        return None;
-    }
-    let cell_mean = |row: usize, column: usize| {
-        let lines = top + row * rows / ROWS..top + (row + 1) * rows / ROWS;
-        let edge = |column: usize| column * width / COLUMNS;
-        // Cell boundaries and the tie-breaking below are left-right symmetric, so the hash of a mirrored image can be
-        // derived from the original's hash.
-        let span = match column < COLUMNS / 2 {
-            true => edge(column)..edge(column + 1),
-            false => width - edge(COLUMNS - column)..width - edge(COLUMNS - column - 1),
+    use super::*;
+    use crate::scan_file::Geometry;
+
+    #[test]
+    fn strips_have_the_fingerprint_of_their_file() {
+        let scan = Scan::read(include_bytes!("../../../docs/samples/honest.png")).unwrap();
+        let mut strips = scan.strips(&Geometry::default()).unwrap();
+        assert_eq!(of_strips(&strips), Some(compute(&scan)));
+        let out_of_range = ImageStrip {
+            first_column: u32::MAX,
+            ..strips[0].clone()
         };
-        let count = lines.len() * span.len();
-        let pixels = lines.flat_map(|line| &scan.pixels[line * width..][span.clone()]);
-        pixels.map(|pixel| u64::from(*pixel)).sum::<u64>() as f64 / count as f64
-    };
-    let (mut bits, mut nonzero_coefficients) = ([0_u8; 64], 0);
-    for bit in 0..ROWS * COLUMNS / 4 {
-        let (row, column) = (bit / (COLUMNS / 2) * 2, bit % (COLUMNS / 2) * 2);
-        let coefficient = (cell_mean(row, column) - cell_mean(row + 1, column))
-            - (cell_mean(row, column + 1) - cell_mean(row + 1, column + 1));
-        bits[bit / 8] |= u8::from(coefficient > 0.0 || (coefficient == 0.0 && column >= COLUMNS / 2)) << (bit % 8);
-        nonzero_coefficients += u32::from(coefficient != 0.0);
+        strips.extend([out_of_range, ImageStrip::default()]);
+        strips.reverse();
+        assert_eq!(of_strips(&strips), Some(compute(&scan)));
+        assert_eq!(of_strips(&strips[..2]), None);
     }
-    // Uniformly white areas, as in a noiseless image of an empty container, give zero coefficients. With too many
-    // zeros, different images would get similar hashes.
-    (nonzero_coefficients >= 320).then_some(Fingerprint(bits))
 }

@@ -344,12 +344,7 @@ impl LaneActor {
             return self.abort_pass(AbortCause::DeviceLost);
         }
         debug!(%inspection, pass = pass_no.0, sources = evidence.len(), "pass complete");
-        let body = ActorBody::RecordEvidence {
-            inspection,
-            pass: pass_no,
-            evidence,
-            completes_pass: true,
-        };
+        let body = pass.final_command(&self.context.ledger(), self.id, evidence);
         self.context.submit(body, LaneCommandTag::RecordEvidence);
         self.send_pass_reports(false);
     }
@@ -387,12 +382,7 @@ impl LaneActor {
         pass.phase = PassPhase::Aborting(cause);
         let inspection = pass.inspection;
         let body = match pass.is_repeat() {
-            true => ActorBody::RecordEvidence {
-                inspection,
-                pass: pass.pass,
-                evidence: Vec::new(),
-                completes_pass: true,
-            },
+            true => pass.final_command(&self.context.ledger(), self.id, Vec::new()),
             false => ActorBody::Abort { inspection, cause },
         };
         warn!(%inspection, pass = pass.pass.0, cause = cause.as_str(), "aborting the pass");

@@ -25,7 +25,7 @@ pub(crate) fn has_customs_hold(case: &pb::Inspection) -> bool {
 }
 
 /// Returns whether a release needs two officers regardless of the policy, because of a find, an alarm, an analyst's
-/// verdict, or an ordered NQR check or rescan.
+/// verdict, a required check that was not made, or an ordered NQR check or rescan.
 pub(crate) fn needs_two_officers(case: &pb::Inspection) -> bool {
     [
         "find",
@@ -34,6 +34,7 @@ pub(crate) fn needs_two_officers(case: &pb::Inspection) -> bool {
         "nqr_check",
         "suspicious_image",
         "unreadable_image",
+        "missing_evidence",
         "rescan",
     ]
     .iter()
@@ -66,6 +67,12 @@ pub(crate) fn reason_name(kind: &str) -> String {
         ("finding", _) => say!("backlog-finding"),
         _ => translate_code("gate", kind, "").unwrap_or_else(|| capitalize(&kind.replace('_', " "))),
     }
+}
+
+/// Returns whether the entry stands for the decision on the recommendation. So does the suspicion from a called-up pass,
+/// which has no scan of its own to link to.
+pub(crate) fn is_decision(case: &pb::Inspection, kind: &str) -> bool {
+    kind == "decision" || (kind == "suspicious_scan" && case.scans.is_empty())
 }
 
 fn condition_name(entry: &pb::GateEntry) -> String {
@@ -102,7 +109,7 @@ pub(crate) fn render_conditions(frame: &Frame, case: &pb::Inspection, policy: &p
                                     "."
                                 }
                                 " " (next_step_text(case, entry))
-                                @if is_merged && entry.kind == "suspicious_image" { " " a.noprint href="#scans" { (say!("scans-title", count = case.scans.len())) } }
+                                @if is_merged && entry.kind == "suspicious_image" && !case.scans.is_empty() { " " a.noprint href="#scans" { (say!("scans-title", count = case.scans.len())) } }
                                 @if let Some((address, label)) = resolution_link(frame, case, &entry.kind) { " " a.noprint href=(address) { (label) } }
                             }
                             @if let Some(resolver) = resolver_label(case, policy, entry) {
@@ -132,7 +139,7 @@ fn instruction_sentence(instruction: pb::Instruction) -> String {
 /// Returns the next step for an entry. For a `decision` entry, prefers the headline's more specific text.
 fn next_step_text(case: &pb::Inspection, entry: &pb::GateEntry) -> String {
     verdict::next_step(case)
-        .filter(|_| entry.kind == "decision")
+        .filter(|_| is_decision(case, &entry.kind) && (entry.kind == "decision" || case.release_gate.len() == 1))
         .map(|step| capitalize(&step))
         .or_else(|| translate_code("gate-step", &entry.kind, ""))
         .unwrap_or_else(|| entry.next_step.clone())
@@ -167,6 +174,7 @@ fn resolution_link(frame: &Frame, case: &pb::Inspection, kind: &str) -> Option<(
     let can_examine = frame.may_call("ExaminationService/RecordExamination");
     let unexamined = case.headline.as_ref().map(pb::Headline::status) == Some(Status::Examination);
     let examination = || (format!("/examinations/{}", case.number), say!("step-open-examination"));
+    let kind = if is_decision(case, kind) { "decision" } else { kind };
     Some(match kind {
         "watchlist_hit" if frame.may_call("WatchlistService/ListHits") => {
             ("#hits".to_owned(), say!("release-gate-hit"))
@@ -177,6 +185,7 @@ fn resolution_link(frame: &Frame, case: &pb::Inspection, kind: &str) -> Option<(
         "agency_hold" | "other_port" if case.visit.is_some() => ("#visit".to_owned(), say!("visit-title")),
         "frozen" if frame.has_customs_role() => (RECOVERY_PATH.to_owned(), say!("recovery-link")),
         "image_review" => ("#image-reviews".to_owned(), say!("verdicts-title")),
+        "unread_value" => ("#checks".to_owned(), say!("checks-title")),
         "identity" => ("#scans".to_owned(), say!("scan-identify")),
         "suspicious_scan" | "uploaded_scan" => ("#scans".to_owned(), say!("scans-title", count = case.scans.len())),
         "related_find" => {
@@ -186,6 +195,7 @@ fn resolution_link(frame: &Frame, case: &pb::Inspection, kind: &str) -> Option<(
         "seizure" if can_decide => ("#decide".to_owned(), say!("action-reverse")),
         "find" | "radiation" | "nqr_alarm" | "unreleased_exit" | "contradiction" | "unread_text" | "document_check"
         | "unscreened" | "suspicious_image" | "unreadable_image" | "missing_evidence" | "house_bills" | "decision"
+        | "doubt"
             if can_decide && matches!(case.stage(), pb::Stage::UnderReview | pb::Stage::Held) =>
         {
             ("#decide".to_owned(), say!("decide"))
@@ -284,7 +294,10 @@ mod tests {
         let render = |kinds: &[&str]| {
             render_conditions(
                 &Frame::default(),
-                &case_with_gate(pb::Stage::Held, kinds),
+                &pb::Inspection {
+                    scans: vec![pb::Scan::default()],
+                    ..case_with_gate(pb::Stage::Held, kinds)
+                },
                 &pb::Policy::default(),
                 "",
             )
@@ -294,5 +307,8 @@ mod tests {
         assert!(both.matches("<li").count() == 1 && both.contains("#scans"), "{both}");
         assert!(render(&["suspicious_scan"]).contains("Suspicious scan"));
         assert!(!render(&["suspicious_image"]).contains("#scans"));
+        let live_pass = case_with_gate(pb::Stage::Held, &["suspicious_scan"]);
+        let page = render_conditions(&Frame::default(), &live_pass, &pb::Policy::default(), "").into_string();
+        assert!(page.contains("Suspicious scan") && !page.contains("#scans"), "{page}");
     }
 }

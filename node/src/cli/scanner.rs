@@ -103,7 +103,7 @@ Example:
         inspection: String,
         /// ID of the correct container.
         container: String,
-        /// Scan number, starting at 1 as in `scanner show`. Optional if the inspection has only one scan.
+        /// Scan number, starting at 1 as in `scanner show`. Optional for a single scan or misread pass.
         #[arg(long, value_name = "N")]
         scan: Option<usize>,
         #[command(flatten)]
@@ -256,10 +256,10 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Scan
         } => {
             let (cluster, context) = (global.cluster()?, request::build_context(&options, None)?);
             let case = fetch_full_inspection(&cluster, &inspection).await?;
-            let chosen = case
-                .scans
-                .get(scan.unwrap_or(1).wrapping_sub(1))
-                .filter(|_| scan.is_some() || case.scans.len() == 1);
+            let chosen = match scan {
+                Some(number) => case.scans.get(number.wrapping_sub(1)).map(|scan| scan.id.clone()),
+                None => Some(Default::default()),
+            };
             let invalid_choice = || {
                 Failure::usage(
                     "--scan",
@@ -269,7 +269,7 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Scan
             let request = v1::IdentifyScanRequest {
                 context: request::to_proto_context(&context),
                 inspection: case.number,
-                scan: chosen.ok_or_else(invalid_choice)?.id.clone(),
+                scan: chosen.ok_or_else(invalid_choice)?,
                 equipment_id: inspection::parse_equipment_id(&container)?.to_string(),
             };
             let response = cluster.call(&request).await?;
@@ -313,6 +313,7 @@ pub(super) fn fault_label(state: v1::ScannerState) -> Option<&'static str> {
         v1::ScannerState::GatewaySilent => Some("no gateway"),
         v1::ScannerState::FolderUnreadable => Some("no folder"),
         v1::ScannerState::Quiet => Some("quiet"),
+        v1::ScannerState::Faulty => Some("faulty"),
     }
 }
 

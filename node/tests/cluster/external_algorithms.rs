@@ -84,7 +84,7 @@ impl Lane {
     async fn run_pass(
         &mut self,
         cluster: &Cluster,
-        (container, image): (&str, &str),
+        (container, image, margin_percent): (&str, &str, u32),
         before_end: impl FnOnce(),
         after_end: impl AsyncFnOnce(),
     ) -> (InspectionNo, bool) {
@@ -95,7 +95,14 @@ impl Lane {
         };
         self.controller.send(arrived).await;
         let (inspection, pass) = self.scanner.wait_for_pass_start().await;
-        let scan = Scan::read(&std::fs::read(docs_path("samples").join(image)).unwrap()).unwrap();
+        let mut scan = Scan::read(&std::fs::read(docs_path("samples").join(image)).unwrap()).unwrap();
+        // A wider margin lets one sample serve several containers without being a copy.
+        let margin = scan.width * margin_percent / 100;
+        let rows = scan.pixels.chunks(scan.width as usize);
+        scan.pixels = rows
+            .flat_map(|row| [&vec![row[0]; margin as usize][..], row].concat())
+            .collect();
+        scan.width += margin;
         for (sample, strip) in (1..).zip(scan.strips(&Geometry::default()).unwrap()) {
             let subject = Some(((inspection, pass), &equipment));
             let reading = self
@@ -186,24 +193,24 @@ async fn model_server_failure_blocks_release_and_verdicts_stay_reproducible() {
     };
     let up_metric = "portcullis_algorithm_up{model=\"cargo\",version=\"1\"}";
     let (stall, kill) = (|| server.signal(Signal::STOP), async || server.signal(Signal::KILL));
-    let compliant = |container| (container, "honest.png");
+    let compliant = |container, margin_percent| (container, "honest.png", margin_percent);
 
     let mut passes = vec![
-        lane.run_pass(&cluster, ("CSQU3054383", "hidden.png"), || (), async || ())
+        lane.run_pass(&cluster, ("CSQU3054383", "hidden.png", 0), || (), async || ())
             .await,
     ];
     passes.push(
-        lane.run_pass(&cluster, compliant("TGHU7654322"), stall, async || ())
+        lane.run_pass(&cluster, compliant("TGHU7654322", 5), stall, async || ())
             .await,
     );
     server.signal(Signal::CONT);
     wait_for_metric(&format!("{up_metric} 1")).await;
     passes.push(
-        lane.run_pass(&cluster, compliant("MSKU1234565"), || (), async || ())
+        lane.run_pass(&cluster, compliant("MSKU1234565", 0), || (), async || ())
             .await,
     );
     // Suspend the server first, so that it cannot respond before it is killed.
-    passes.push(lane.run_pass(&cluster, compliant("CBHU6192031"), stall, kill).await);
+    passes.push(lane.run_pass(&cluster, compliant("CBHU6192031", 10), stall, kill).await);
     wait_for_metric(&format!("{up_metric} 0")).await;
     wait_for_metric("outcome=\"ok\"} 2").await;
     eventually("the alarm", async || {

@@ -3,6 +3,8 @@
 use std::time::Duration;
 
 use portcullis_config::policy_to_toml;
+use portcullis_detectors::radiography::ImageScoring;
+use portcullis_detectors::{DeclaredContainer, Interpreter, LearnedModel, LearnedModels};
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::Digest;
 use portcullis_domain::lane::{DeviceKind, LaneSpec};
@@ -12,6 +14,7 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::login_service_client::LoginServiceClient;
 use portcullis_proto::v1::pilot_service_client::PilotServiceClient;
 use portcullis_simulator::{PortOptions, PortPlan, ReadingSource, SensorSet, Visit};
+use portcullis_wire::vocabulary::encode_weights;
 use serde_json::{Value, json};
 
 use crate::support::{
@@ -28,7 +31,7 @@ const SENSORS: [Modality; 4] = [
 
 struct RolloutFixture {
     cluster: Cluster,
-    /// Reused for every pass, so that evidence is comparable between passes.
+    /// Reused for every pass.
     visit: Visit,
     passes: u64,
 }
@@ -55,12 +58,34 @@ impl RolloutFixture {
         .await
     }
 
+    /// Returns the sensors of the latest pass. Each pass has its own seed, because a repeated image is a copy.
+    fn source(&self) -> ReadingSource {
+        ReadingSource::new(6 + self.passes, SensorSet::Full)
+    }
+
+    /// Checks that the image of the latest pass was scored in this way.
+    fn assert_scored_by(&self, case: &pb::Inspection, scoring: &ImageScoring) {
+        let (view, visit) = (Modality::Radiography, &self.visit);
+        let declared = DeclaredContainer {
+            manifest: &visit.announcement.manifest,
+            equipment: &visit.equipment,
+        };
+        let mut interpreter = Interpreter::new(view).with_image_scoring(scoring.clone());
+        for (_, content) in self.source().readings(view, visit) {
+            interpreter.push(&content, declared);
+        }
+        let expected = interpreter.finish(declared).unwrap();
+        let actual = image_evidence(case);
+        assert_eq!(actual.interpreter, interpreter.version());
+        assert_eq!(actual.total.unwrap().weights, Some(encode_weights(expected.weights)));
+    }
+
     /// Scans the container on the lane. Returns the concluded inspection and the lane's controller.
     async fn scan(&mut self) -> (pb::Inspection, TestDevice) {
         self.passes += 1;
         let (cluster, visit, boot) = (&self.cluster, &self.visit, self.passes);
         let number = announce_visit(cluster, visit, &format!("visit-{boot}")).await;
-        let (channel, source) = (&cluster.nodes[&1].channel, ReadingSource::new(7, SensorSet::Full));
+        let (channel, source) = (&cluster.nodes[&1].channel, self.source());
         let controller = TestDevice::attach(channel, 1, "lane-1-controller", boot).await;
         let mut sensors = Vec::new();
         for modality in SENSORS {
@@ -205,10 +230,8 @@ async fn a_shadow_changes_no_decision_and_a_bad_canary_rolls_back_across_leader_
     );
     fixture.fail_over().await;
     let shadow_case = fixture.scan_and_depart().await;
-    assert_eq!(
-        (tier_and_policy(&shadow_case), image_evidence(&shadow_case)),
-        (released_by_initial_policy, image_evidence(&observed))
-    );
+    assert_eq!(tier_and_policy(&shadow_case), released_by_initial_policy);
+    fixture.assert_scored_by(&shadow_case, &ImageScoring::Rules);
     let rollout = fixture.wait_for_rollout(2).await;
     assert_eq!(
         (&rollout["disagreed"], &rollout["skipped"]),
@@ -232,6 +255,8 @@ async fn a_shadow_changes_no_decision_and_a_bad_canary_rolls_back_across_leader_
         .ok_json();
     fixture.run_as("ana", &canary).await.ok_json();
     let canary_case = fixture.scan_and_depart().await;
+    let learned = LearnedModels::for_policy(&bad_policy, |_| LearnedModel::read(model).ok()).images;
+    fixture.assert_scored_by(&canary_case, &learned);
     assert_eq!(tier_and_policy(&canary_case), (pb::Tier::Review, bad_policy.digest()));
     assert_ne!(
         image_evidence(&canary_case).interpreter,
@@ -249,7 +274,7 @@ async fn a_shadow_changes_no_decision_and_a_bad_canary_rolls_back_across_leader_
     let alarms = fixture.run_as("", "alarm ls").await;
     assert!(alarms.stdout.contains("rollout:canary"), "{alarms:?}");
 
-    // Once the candidate is active, the lane produces the same image evidence as the canary did.
+    // Once the candidate is active, the lane scores images as the canary did.
     fixture
         .run_as("ben", &format!("policy approve {file} --reason anyway"))
         .await
@@ -258,10 +283,8 @@ async fn a_shadow_changes_no_decision_and_a_bad_canary_rolls_back_across_leader_
         .run_as("ana", &format!("policy activate {file}"))
         .await
         .ok_json();
-    assert_eq!(
-        image_evidence(&fixture.scan_and_depart().await),
-        image_evidence(&canary_case)
-    );
+    let case = fixture.scan_and_depart().await;
+    fixture.assert_scored_by(&case, &learned);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -92,6 +92,8 @@ async fn verify_audit_packs(port: &TestSeaport) {
             true
         );
     }
+    let summary = fs::read_to_string(format!("{pack}/{}", portcullis_audit::SUMMARY_FILE)).unwrap();
+    assert!(summary.contains("<dt>Radiation</dt>"), "the summary lists the checks");
 }
 
 /// Removes the start times from an N42 record, so that the gateway uses the file's timestamp instead.
@@ -258,6 +260,10 @@ async fn a_portal_alarm_without_a_number_stops_its_truck_and_a_clean_record_open
     let is_stopped = |case: &Value| case["release_gate"][0]["kind"] == "radiation" && case["conclusion"].is_object();
     wait_for_case(&port, CONTAINER, is_stopped).await;
     wait_for_alarm(&port, &format!("radiation:{CONTAINER}"), Some("Cs-137")).await;
+    for list in ["inspection ls", "alarm ls"] {
+        let shown = run_as(&port, "system-tos-1", list).await.stdout;
+        assert!(shown.contains(CONTAINER) && !shown.contains("NOID"), "{list}: {shown}");
+    }
     let queue = run_as(&port, OFFICER, "inspection queue").await.ok_json();
     let cases = queue["cases"].as_array().unwrap().iter();
     let numbers = Vec::from_iter(cases.map(|case| case["inspection"]["equipment_id"].as_str().unwrap()));
@@ -277,7 +283,8 @@ async fn a_portal_alarm_without_a_number_stops_its_truck_and_a_clean_record_open
     run_as(&port, OFFICER, &format!("scanner identify {unidentified} {CONTAINER}"))
         .await
         .ok_json();
-    let case = wait_for_case(&port, CONTAINER, |case| case["scans"][2].is_object()).await;
+    // The record replaces the notice, which had no files.
+    let case = wait_for_case(&port, CONTAINER, |case| case["scans"][1]["files"][0].is_object()).await;
     assert!(is_stopped(&case), "{}", case["release_gate"]);
     verify_audit_packs(&port).await;
 }
@@ -420,6 +427,17 @@ async fn three_scanners_feed_one_decision_and_the_terminal_gets_each_instruction
     fs::write(scale.folder.join("tickets-2.csv"), ticket).unwrap();
     submit_image_verdict(&port, "clear").await;
     wait_for_instruction(&port, "leave", "LEAVE").await;
+    let case = wait_for_case(&port, CONTAINER, |case| case["may_leave"] == true).await;
+    for (name, source) in [("image", "north"), ("mass", "scale"), ("radiation", "portal")] {
+        let mut checks = case["checks"].as_array().unwrap().iter();
+        let check = checks.find(|check| check["name"] == name).unwrap();
+        assert_eq!(
+            json!([check["state"], check["lane"], check["source"]]),
+            json!(["passed", 3, source])
+        );
+    }
+    let events = run_as(&port, "system-tos-1", "events tail --no-follow").await.stdout;
+    assert!(events.contains(CONTAINER) && !events.contains("NOID"), "{events}");
     assert_eq!(
         run_as(&port, OFFICER, "inspection queue").await.ok_json()["cases"],
         json!([])
@@ -468,5 +486,36 @@ async fn licence_plate_matches_a_weighing_to_its_truck_and_is_not_logged() {
         .stdout
         .to_uppercase();
     assert!(events.contains("RECORD_RECEIVED") && !events.contains("HHCD") && !events.contains("HH-CD"));
+    verify_audit_packs(&port).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: scanners"]
+async fn identifying_a_misread_pass_moves_all_its_records_and_closes_its_case() {
+    const MISREAD: &str = "MSKU1284565";
+    let (port, x_ray) = port_with_scanner().await;
+    let portal = ScannerSite::register(&port, "portal", "T1").await;
+    run_as(&port, ANA, "scanner add portal --terminal T1 --lane 3 --kind radiation")
+        .await
+        .ok_json();
+    let _gateways = [&x_ray, &portal].map(|site| site.start_gateway(&port, &port.addresses));
+    let [declaration, image, counts] =
+        ["declaration.xml", "honest.png", "quiet.n42"].map(|name| repository_file(&format!("docs/samples/{name}")));
+    let announce = format!("announce --declaration {declaration} --terminal T1");
+    run_as(&port, "system-tos-1", &announce).await.ok_json();
+    fs::copy(image, x_ray.folder.join(format!("{MISREAD}.png"))).unwrap();
+    let counts = without_dates(&fs::read_to_string(counts).unwrap());
+    fs::write(portal.folder.join(format!("{MISREAD}.n42")), counts).unwrap();
+    let misread = wait_for_case(&port, MISREAD, |case| case["scans"][1].is_object()).await["number"].to_string();
+
+    // The second request is a retry.
+    for _ in 0..2 {
+        run_as(&port, OFFICER, &format!("scanner identify {misread} {CONTAINER}"))
+            .await
+            .ok_json();
+        let case = wait_for_case(&port, CONTAINER, |case| case["conclusion"].is_object()).await;
+        assert_eq!(case["scans"].as_array().unwrap().len(), 2);
+        wait_for_case(&port, &misread, |case| case["stage"] == "closed").await;
+    }
     verify_audit_packs(&port).await;
 }

@@ -132,3 +132,64 @@ async fn continuous_demo_joins_files_from_three_devices_into_one_case() {
         [false, true, true]
     );
 }
+
+#[tokio::test]
+#[ignore = "slow: scanners"]
+async fn a_streamed_image_cannot_be_used_again_over_either_transport() {
+    let dir = tempfile::tempdir().unwrap();
+    let demo = Demo::start(
+        dir.path(),
+        &["--nodes", "1", "--lanes", "1", "--containers", "1", "--speed", "1"],
+    )
+    .await;
+    let [declaration, image] = ["declaration.xml", "honest.png"].map(|name| format!("{ROOT}/docs/samples/{name}"));
+    let keys = demo.dir.join("keys");
+    let replay = async |container: &str| {
+        let lane = [
+            "lane",
+            "replay",
+            "--lane",
+            "2",
+            "--fast",
+            "--key",
+            keys.to_str().unwrap(),
+        ];
+        run(
+            &demo,
+            &[&lane[..], &["--container", container, "--image", &image]].concat(),
+        )
+        .await["inspection"]
+            .take()
+    };
+    run(&demo, &["announce", "--declaration", &declaration]).await;
+    let original = replay(CONTAINER).await;
+    assert!(original["conclusion"].is_object() && original["scans"][0].is_null());
+
+    run(&demo, &["inspection", "refer", CONTAINER, "--scan", "--reason", "tip"]).await;
+    let rescanned = replay(CONTAINER).await;
+    assert_eq!(
+        [&rescanned["stage"], &rescanned["scans"][0]["flaw"]],
+        ["under_review", "before_referral"]
+    );
+
+    run(&demo, &["announce", "--equipment", "CSQU3054383"]).await;
+    let streamed = replay("CSQU3054383").await;
+    assert_eq!(
+        [&streamed["release_gate"][0]["kind"], &streamed["scans"][0]["flaw"]],
+        ["suspicious_scan", "copy"]
+    );
+
+    let line = demo.wait_for_line("scanner's record into ").await;
+    std::fs::copy(
+        &image,
+        format!("{}/TCLU7654320.png", line.split_once(" into ").unwrap().1),
+    )
+    .unwrap();
+    demo.wait_for_line("TCLU7654320.png is TCLU7654320: http").await;
+    wait_for_stage(&demo, "TCLU7654320", "under_review", 1).await;
+    assert_eq!(
+        run(&demo, &["show", "TCLU7654320"]).await["inspection"]["scans"][0]["flaw"],
+        "copy"
+    );
+    demo.interrupt().await;
+}

@@ -80,6 +80,27 @@ async fn compliant_samples_are_released_and_missing_sensors_are_listed() {
         json!(["magnetometer", "nqr", "trace", "weighbridge", "ocr"])
     );
     assert_eq!(screened["size_type_assumed"], Value::Null, "the size type is declared");
+
+    let image_only = screen(&["--declaration", &declaration, "--image", &image]).await;
+    for (result, name, state) in [
+        (&screened, "image", "passed"),
+        (&screened, "radiation", "passed"),
+        (&screened, "goods", "passed"),
+        (&image_only, "radiation", "not_made"),
+    ] {
+        let checks = result["inspection"]["checks"].as_array().unwrap();
+        assert!(
+            checks
+                .iter()
+                .any(|check| check["name"] == name && check["state"] == state),
+            "{name}: {checks:?}"
+        );
+    }
+    let sentence = image_only["sentence"].as_str().unwrap();
+    assert!(
+        sentence.starts_with("Released. Not checked: ") && sentence.contains("radiation"),
+        "{sentence}"
+    );
 }
 
 #[tokio::test]
@@ -228,14 +249,14 @@ async fn live_and_offline_screening_identify_cobalt_with_or_without_a_declared_p
             .await
             .ok_json()
     };
-    let [n42_file, image] =
-        ["n42/passthrough.n42", "recorded/xray-original/02.jpg"].map(|name| path_string(data.join(name)));
-    let files = ["--n42", &n42_file, "--image", &image, "--size-type", "45G1"];
+    let n42_file = path_string(data.join("n42/passthrough.n42"));
     let key = path_string(demo.dir.join("keys/lane-2-radiation.key"));
-    for (declaration, container) in [
-        ("wco-dm/declarations/TT_IM004a.xml", "TSTU2000013"),
-        ("faults-0.2/17-no-invoice-line.xml", "TSTU2000179"),
+    for (declaration, container, image) in [
+        ("wco-dm/declarations/TT_IM004a.xml", "TSTU2000013", "02.jpg"),
+        ("faults-0.2/17-no-invoice-line.xml", "TSTU2000179", "01.jpg"),
     ] {
+        let image = path_string(data.join("recorded/xray-original").join(image));
+        let files = ["--n42", &n42_file, "--image", &image, "--size-type", "45G1"];
         let declaration = path_string(data.join(declaration));
         let declaration_args = ["--declaration", &declaration, "--equipment", container];
         run_on_demo(&[&["announce"], &declaration_args[..]].concat()).await;

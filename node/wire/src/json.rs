@@ -118,6 +118,7 @@ pub(crate) fn event_json(event: &Event) -> Value {
             pass,
             evidence,
             completes_pass,
+            ..
         } => json!({
             "inspection": inspection.0, "pass": pass.0, "completes_pass": completes_pass,
             "evidence": evidence.iter().map(evidence_json).collect::<Vec<_>>(),

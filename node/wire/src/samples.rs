@@ -761,6 +761,7 @@ pub(crate) fn concluded_inspection(policy: &Policy) -> Inspection {
         stage: Stage::UnderReview,
         passes: PassNo(1),
         pass_epoch: Epoch(5),
+        live_passes: Default::default(),
         pass_complete: true,
         evidence: recorded.collect(),
         conclusion: Some(
@@ -837,6 +838,7 @@ fn events_with_json_form() -> Vec<Event> {
         tier: Tier::Review,
         scores: Weights([1, 2, 3, 4, 5, 6]),
         at_sample: SampleNo(6),
+        gaps: Vec::new(),
         stopped: true,
         reasons: reasons(),
     };
@@ -914,6 +916,7 @@ fn events_with_json_form() -> Vec<Event> {
             inspection,
             pass: PassNo(1),
             evidence: vec![radiation_evidence()],
+            image: Default::default(),
             completes_pass: true,
         },
         Event::Aborted {

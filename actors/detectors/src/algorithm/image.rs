@@ -59,11 +59,7 @@ impl Image {
         let mut pixels = vec![0; size];
         for strip in strips.iter().rev() {
             for (energy, channel) in strip.energies.iter().zip(pixels.chunks_exact_mut(columns * rows)) {
-                for (column, raw) in (strip.first_column as usize..).zip(energy.pixels.chunks_exact(rows)) {
-                    for (row, raw) in raw.iter().enumerate() {
-                        channel[row * columns + column] = corrected_pixel(energy, row, *raw);
-                    }
-                }
+                copy_pixels(strip, energy, channel, columns);
             }
         }
         let mut locator = RadiographyInterpreter::for_view(view);
@@ -114,7 +110,17 @@ impl Image {
     }
 }
 
-fn is_complete(strip: &ImageStrip) -> bool {
+/// Copies one energy of a complete strip into a row-major image, and applies its references.
+pub(crate) fn copy_pixels(strip: &ImageStrip, energy: &EnergyImage, channel: &mut [u16], columns: usize) {
+    let rows = strip.height as usize;
+    for (column, raw) in (strip.first_column as usize..).zip(energy.pixels.chunks_exact(rows)) {
+        for (row, raw) in raw.iter().enumerate() {
+            channel[row * columns + column] = corrected_pixel(energy, row, *raw);
+        }
+    }
+}
+
+pub(crate) fn is_complete(strip: &ImageStrip) -> bool {
     let rows = strip.height as usize;
     let complete = |energy: &EnergyImage| {
         let mut references = energy.references.iter();

@@ -3,7 +3,7 @@
 //! The evidence stores the raw score, which the policy calibrates, so a decision can be re-derived without the model
 //! server. A failure becomes inconclusive (`Shielded`) evidence, with the cause as a finding.
 
-mod image;
+pub(crate) mod image;
 mod result;
 #[cfg(test)]
 mod tests;

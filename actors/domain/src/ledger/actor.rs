@@ -18,10 +18,7 @@ use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::Policy;
 use crate::screening::selection::Ground;
 use crate::sensing::evidence::{Evidence, Modality};
-use crate::sensing::lane::{DeviceKind, Lane};
-
-/// Maximum number of evidence items per inspection.
-const EVIDENCE_MAX: usize = 256;
+use crate::sensing::lane::Lane;
 
 impl Ledger {
     /// Checks the epoch and sequence number. Returns `Some` if the command is stale or a duplicate and must not be
@@ -116,7 +113,14 @@ impl Ledger {
                 inspection,
                 scan,
                 analysis,
-            } => self.record_pass(self.actor_lane(key)?.0, *inspection, scan, analysis),
+            } => {
+                let (id, lane) = self.actor_lane(key)?;
+                match self.legacy_record_pass(id, *inspection, scan, analysis) {
+                    Some(decision) => decision,
+                    None if scan.origin.scanner().is_some() => self.record_pass(id, *inspection, scan, analysis),
+                    None => self.record_live_pass(lane, *inspection, scan, &analysis.evidence),
+                }
+            }
             ActorBody::OpenVisit { equipment } => {
                 let (id, lane) = self.actor_lane(key)?;
                 self.open_unannounced_visit(id, Ok(&lane.spec.terminal), equipment.clone())
@@ -160,7 +164,7 @@ impl Ledger {
                 pass,
                 evidence,
                 completes_pass,
-            } => self.record_lane_evidence(key, *inspection, *pass, evidence, *completes_pass),
+            } => self.legacy_record_evidence(self.actor_lane(key)?.1, (*inspection, *pass), evidence, *completes_pass),
             ActorBody::Abort { inspection, cause } => self.abort(key, *inspection, *cause),
             // Requests a rescan.
             ActorBody::LookAgain {
@@ -374,6 +378,9 @@ impl Ledger {
                 ),
             ));
         }
+        if !case.is_exercise() {
+            self.check_not_trial(id, case.no)?;
+        }
         let is_rescan = case.second_look.is_some();
         if is_rescan && self.is_observe_only(id) {
             return Err(Refusal::typed(
@@ -388,124 +395,6 @@ impl Ledger {
                 RefusalReason::WrongStage,
                 "inspection",
                 detail!("passes-exhausted", inspection = case.no, passes = case.passes),
-            ));
-        }
-        Ok(())
-    }
-
-    fn record_lane_evidence(
-        &self,
-        key: &ActorKey,
-        no: InspectionNo,
-        pass: PassNo,
-        evidence: &[Evidence],
-        completes_pass: bool,
-    ) -> Result<Decision, Refusal> {
-        let (id, lane) = self.actor_lane(key)?;
-        let is_repeat_pass = self.is_repeat_pass(pass);
-        let recorded_count = match self.require_inspection(no) {
-            Err(_) if is_repeat_pass => 0,
-            case => case?.evidence.len(),
-        };
-        if recorded_count + evidence.len() > EVIDENCE_MAX {
-            return Err(Refusal::typed(
-                RefusalReason::TooMany,
-                "evidence",
-                detail!("evidence-limit", inspection = no, max = EVIDENCE_MAX),
-            ));
-        }
-        for (index, item) in evidence.iter().enumerate() {
-            self.check_evidence(lane, item, &evidence[..index])?;
-        }
-        if is_repeat_pass {
-            return self.record_repeat_pass(id, no, evidence);
-        }
-        let case = self.require_inspection(no)?;
-        if case.conclusion.is_some() {
-            if evidence.is_empty() {
-                return Decision::no_change(Answer::Done);
-            }
-            return Decision::event(Event::EvidenceAfterConclusion {
-                inspection: no,
-                evidence: evidence.to_vec(),
-                reopened: case.stage == Stage::Released,
-            });
-        }
-        require_stage(
-            case,
-            case.stage == Stage::InPass { lane: id },
-            detail!("expected-in-pass"),
-        )?;
-        if pass != case.passes || case.pass_complete {
-            return Err(Refusal::typed(
-                RefusalReason::WrongPass,
-                "pass",
-                match pass == case.passes {
-                    true => detail!("pass-complete", pass, inspection = no),
-                    false => detail!("pass-not-current", pass, inspection = no, current = case.passes),
-                },
-            ));
-        }
-        Decision::event(Event::EvidenceRecorded {
-            inspection: no,
-            pass,
-            evidence: evidence.to_vec(),
-            completes_pass,
-        })
-    }
-
-    fn check_evidence(&self, lane: &Lane, evidence: &Evidence, earlier: &[Evidence]) -> Result<(), Refusal> {
-        evidence.check().map_err(|error| invalid_field("evidence", &error))?;
-        let Some(range) = &evidence.readings else {
-            return Err(Refusal::typed(
-                RefusalReason::InvalidArgument,
-                "evidence.readings",
-                detail!("evidence-without-readings"),
-            ));
-        };
-        let is_source = |kind: DeviceKind| match (kind, evidence.modality) {
-            // Evidence from an external algorithm refers to the imager's readings. Accept any algorithm, because the
-            // policy that lists the algorithms may have changed since the pass began.
-            (DeviceKind::Sensor(Modality::Radiography | Modality::RadiographyAbove), Modality::Custom(_)) => true,
-            _ => kind == DeviceKind::Sensor(evidence.modality),
-        };
-        if !lane
-            .spec
-            .device(&range.device)
-            .is_some_and(|device| is_source(device.kind))
-        {
-            return Err(Refusal::typed(
-                RefusalReason::InvalidArgument,
-                "evidence.readings.device",
-                detail!(
-                    "evidence-wrong-device",
-                    device = range.device,
-                    sensor = evidence.modality,
-                    lane = lane.spec.id
-                ),
-            ));
-        }
-        let last_used_reading = self.device_marks.get(&range.device);
-        let replayed = last_used_reading.is_some_and(|last| (range.boot, range.first) <= (last.boot, last.sequence));
-        let duplicate = earlier
-            .iter()
-            .filter(|other| other.modality == evidence.modality)
-            .any(|other| {
-                other
-                    .readings
-                    .as_ref()
-                    .is_some_and(|other| other.device == range.device)
-            });
-        if replayed || duplicate {
-            return Err(Refusal::typed(
-                RefusalReason::ReadingReplayed,
-                "evidence.readings",
-                detail!(
-                    "readings-replayed",
-                    device = range.device,
-                    boot = range.boot,
-                    first = range.first
-                ),
             ));
         }
         Ok(())
@@ -577,6 +466,7 @@ impl Ledger {
                 ),
             ));
         }
+        let recomputed = self.with_conclusion_gaps(case, recomputed);
         let is_advisory = self
             .legacy_is_conclusion_advisory(case)
             .unwrap_or_else(|| self.is_conclusion_advisory(case) && !case.is_flagged_by_sensors(&recomputed));
@@ -697,7 +587,7 @@ fn lane_busy(lane: LaneId) -> Refusal {
     Refusal::typed(RefusalReason::LaneBusy, "lane", detail!("lane-busy", lane))
 }
 
-fn require_stage(case: &Inspection, condition: bool, expected: Detail) -> Result<(), Refusal> {
+pub(super) fn require_stage(case: &Inspection, condition: bool, expected: Detail) -> Result<(), Refusal> {
     if condition {
         return Ok(());
     }

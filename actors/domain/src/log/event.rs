@@ -41,7 +41,7 @@ use crate::screening::drift::{ChartKey, DriftAlarm};
 use crate::screening::examination::Examination;
 use crate::screening::fusion::Verdict;
 use crate::screening::image_review::{DutyEnd, ImageReading, ImageVerdict, ReviewTask};
-use crate::screening::inspection::{Ruling, Stage};
+use crate::screening::inspection::{PassImage, Ruling, Stage};
 use crate::screening::policy::Policy;
 use crate::screening::privacy::{PrivacyRetention, Record};
 use crate::screening::report::Report;
@@ -495,6 +495,8 @@ events! {
             pass: PassNo,
             /// The new evidence.
             evidence: Vec<Evidence>,
+            /// The result of the check for a copied image.
+            image: PassImage,
             /// Whether all sources have now finished reporting.
             completes_pass: bool,
         },

@@ -68,6 +68,7 @@ impl Inspection {
             stage: Stage::Announced,
             passes: PassNo(0),
             pass_epoch: Epoch::NONE,
+            live_passes: Default::default(),
             pass_complete: false,
             evidence: Vec::new(),
             conclusion: None,
@@ -205,10 +206,12 @@ impl Inspection {
             Event::EvidenceRecorded {
                 pass,
                 evidence,
+                image,
                 completes_pass,
                 ..
             } => {
                 self.append_evidence(position, pass, evidence);
+                self.live_passes.record(image);
                 self.pass_complete = completes_pass;
             }
             Event::Aborted { cause, .. } => {
@@ -427,6 +430,9 @@ impl Inspection {
         self.targeting.review_due &= ruling != Ruling::Release;
         self.visit.lane_work.rescan_order.take_if(|_| ruling != Ruling::Hold);
         self.visit.lane_work.needs_ruling = false;
+        if ruling == Ruling::Release {
+            self.live_passes.clear_suspicion();
+        }
         for scan in self.scans.iter_mut().filter(|_| ruling == Ruling::Release) {
             scan.suspicion = Tier::Release;
         }

@@ -14,6 +14,7 @@ use crate::freight::manifest::packed::PackedManifest;
 use crate::screening::drift::ChartKey;
 use crate::screening::fusion::{FusionCase, FusionRule, Reason, Verdict, applicable_requirements};
 use crate::screening::image_review::ImageReview;
+use crate::screening::live_pass::streamed_portal_alarm;
 use crate::screening::policy::{Policy, Tier};
 use crate::screening::report::RecordedReport;
 use crate::screening::rescan::GrantedRescan;
@@ -25,6 +26,7 @@ use crate::screening::visit::Visit;
 use crate::sensing::evidence::{Evidence, Modality};
 
 pub use crate::screening::adjudication::{Adjudication, Ruling};
+pub use crate::screening::live_pass::{LivePasses, PassImage};
 
 /// The time allowed for an officer's decision, counted from the conclusion or from any later evidence.
 const DECISION_WINDOW_MS: u64 = 3600 * 1000;
@@ -207,6 +209,8 @@ pub struct Inspection {
     /// The placement epoch of the lane actor that started the current pass. Distinguishes that actor from a later owner
     /// of the lane.
     pub pass_epoch: Epoch,
+    /// The images and suspicion of its called-up passes.
+    pub live_passes: LivePasses,
     /// Whether all sources have finished reporting for the current pass.
     pub pass_complete: bool,
     /// All evidence, in order of recording.
@@ -240,7 +244,7 @@ pub struct Inspection {
 // The fields after `besides` are not part of this encoding.
 canonical!(struct Inspection {
     no, version, equipment, terminal, source, other_sources, announced_at, ready_at, due_at, priority, manifest,
-    findings, stage, passes, pass_epoch, pass_complete, evidence, conclusion, adjudications, departed_at
+    findings, stage, passes, pass_epoch, live_passes, pass_complete, evidence, conclusion, adjudications, departed_at
 } besides { declarations, attention, second_look, rollout, targeting, visit, scans, reports, image_reviews });
 
 impl Inspection {
@@ -382,18 +386,27 @@ impl Inspection {
         }
     }
 
-    /// Turns a release into a review if a lane pass has a mandatory finding: one that needs an officer under every
+    /// Requires a review if a lane pass has a mandatory finding: one that needs an officer under every
     /// policy. Scans are skipped, because each scan's own verdict already includes such findings.
     pub(crate) fn with_mandatory_findings(&self, mut verdict: Verdict) -> Verdict {
         let pass_evidence = self.evidence.iter().filter(|item| item.pass < FIRST_SCAN_PASS);
+        let portal_alarm = pass_evidence
+            .clone()
+            .find_map(|item| streamed_portal_alarm(&item.evidence));
         let mut codes = pass_evidence
             .flat_map(|item| &item.evidence.findings)
             .map(|sample_finding| sample_finding.finding.code);
-        if verdict.tier == Tier::Release
-            && let Some(code) = codes.find(|code| ALWAYS_SUSPICIOUS.contains(code))
+        // Before cluster version 7, the wait for an analyst or a late record hid such a finding.
+        let is_unflagged = || self.live_passes.is_recorded() && !self.is_flagged_by_sensors(&verdict);
+        if let Some(code) = codes.find(|code| ALWAYS_SUSPICIOUS.contains(code)).or(portal_alarm)
+            && (verdict.tier == Tier::Release || is_unflagged())
         {
+            if verdict.tier == Tier::Release || verdict.is_held_only_by_gate() {
+                verdict.reasons.clear();
+            }
             let tier = Tier::Review;
-            (verdict.tier, verdict.reasons) = (tier, vec![Reason::Found { code, tier }]);
+            verdict.reasons.push(Reason::Found { code, tier });
+            rank_reasons(&mut verdict);
         }
         verdict
     }

@@ -226,6 +226,7 @@ fn inspection(manifest: Manifest, evidence: Vec<Evidence>, policy: &Policy, verd
         stage: Stage::Released,
         passes: PassNo(1),
         pass_epoch: Epoch(1),
+        live_passes: Default::default(),
         pass_complete: true,
         evidence: evidence
             .into_iter()

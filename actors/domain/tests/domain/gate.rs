@@ -212,12 +212,14 @@ fn watchlist_hit_survives_withdrawal_unless_dismissed(version: Version) {
 
 fn observe_only_port(version: Version) -> Port {
     let mut port = port_with_portal(version);
-    let observe = RolloutCommand::SetLaneMode {
-        lane: PASSIVE_LANE,
-        observe_only: true,
-        reason: "trial".to_owned(),
-    };
-    port.external("admin", ExternalBody::Rollout(observe)).unwrap();
+    for lane in [PASSIVE_LANE, SCANNING_LANE] {
+        let observe = RolloutCommand::SetLaneMode {
+            lane,
+            observe_only: true,
+            reason: "trial".to_owned(),
+        };
+        port.external("admin", ExternalBody::Rollout(observe)).unwrap();
+    }
     port
 }
 
@@ -305,13 +307,15 @@ fn release_after_find_or_radiation_alarm_always_needs_two_officers(version: Vers
         .pass_with(CONTAINER, PASSIVE_LANE, unexplained_gamma)
         .unwrap();
     for (mut port, blocker) in [(with_find, Blocker::Find), (with_radiation_alarm, Blocker::Radiation)] {
-        assert_eq!(blockers(&port), [blocker]);
+        let mut conditions = vec![blocker];
+        conditions.extend((blocker == Blocker::Radiation && version >= Version::V7).then_some(Blocker::SuspiciousScan));
+        assert_eq!(blockers(&port), conditions);
         assert_eq!(port.release("ana", CONTAINER, false), Ok(Answer::AwaitsOfficer));
         assert_eq!(
             port.release("ben", CONTAINER, true),
             Err(RefusalReason::ControlOutstanding)
         );
-        assert_eq!(blockers(&port), [blocker]);
+        assert_eq!(blockers(&port), conditions);
         port.release("ben", CONTAINER, false).unwrap();
         assert_eq!(
             (port.stage(CONTAINER), port.ledger.alarms().iter().count()),

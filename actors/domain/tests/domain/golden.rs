@@ -303,6 +303,7 @@ fn verdict() -> Verdict {
         tier: Tier::Exam,
         scores: Weights([-24_000, -37_000, -11_000, -30_000, -33_000, -17_000]),
         at_sample: SampleNo(9),
+        gaps: Vec::new(),
         stopped: true,
         reasons: vec![
             Reason::Score {
@@ -421,6 +422,7 @@ fn events() -> Vec<Event> {
             inspection,
             pass: PassNo(2),
             evidence: vec![radiation_evidence(11)],
+            image: Default::default(),
             completes_pass: true,
         },
         Event::Aborted {

@@ -1,0 +1,1 @@
+pass-not-started = { $inspection } has no such pass

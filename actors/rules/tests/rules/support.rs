@@ -26,6 +26,7 @@ pub(crate) fn inspection(manifest: Manifest) -> Inspection {
         stage: Stage::Announced,
         passes: PassNo(0),
         pass_epoch: Epoch::NONE,
+        live_passes: Default::default(),
         pass_complete: false,
         evidence: Vec::new(),
         conclusion: None,

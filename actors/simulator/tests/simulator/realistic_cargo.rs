@@ -306,3 +306,23 @@ fn only_the_forced_condition_appears_in_the_image() {
         assert_eq!(dead, truth.dead_rows);
     }
 }
+
+#[test]
+fn images_of_different_visits_are_not_taken_for_copies() {
+    let plan = plan(SEED, 8);
+    for (cargo, view) in [CargoModel::Realistic, CargoModel::Blocks]
+        .into_iter()
+        .flat_map(|cargo| VIEWS.map(|view| (cargo, view)))
+    {
+        let source = ReadingSource::new(SEED, SensorSet::Full).with_cargo(cargo);
+        let images = plan.visits().iter().map(|visit| strips(source, view, visit));
+        let fingerprints =
+            Vec::from_iter(images.map(|image| portcullis_detectors::fingerprint::of_strips(&image).unwrap()));
+        for (index, image) in fingerprints.iter().enumerate() {
+            assert!(
+                !fingerprints[..index].iter().any(|earlier| earlier.matches(image)),
+                "{cargo:?} {view} {index}"
+            );
+        }
+    }
+}

@@ -63,6 +63,7 @@ pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
             pass,
             evidence,
             completes_pass,
+            ..
         } => Details::EvidenceRecorded(pb_event::EvidenceRecorded {
             inspection: inspection.0,
             pass: pass.0,

@@ -42,6 +42,9 @@ impl Ledger {
                 ..
             } => {
                 self.advance_device_marks(evidence);
+                if let Event::EvidenceRecorded { pass, image, .. } = event {
+                    self.index_called_up_pass(inspection, pass, image);
+                }
                 self.apply_to_inspection(position, inspection, &actor, event);
             }
             Event::Aborted { inspection, .. } => {
@@ -74,6 +77,9 @@ impl Ledger {
                 self.apply_to_inspection(position, inspection, &actor, event);
                 if self.is_rule_active(Rule::BarriersFollowClearance) {
                     self.record_at_barrier(lane, inspection);
+                }
+                if self.is_rule_active(Rule::ReleasesListChecks) {
+                    self.count_missed_checks(position, inspection);
                 }
             }
             events_outside!(Scan) => {}

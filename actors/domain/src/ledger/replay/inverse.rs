@@ -17,6 +17,7 @@ use crate::screening::image_review::{DutyEnd, Round};
 use crate::screening::selection::{Channel, Selection};
 use crate::screening::targeting::Action;
 use crate::screening::visit::{Closure, Collector};
+use crate::sensing::scan::Scan;
 
 type DecisionResult = Result<Decision, Refusal>;
 
@@ -114,12 +115,16 @@ impl Ledger {
                 inspection,
                 pass,
                 ref evidence,
+                image,
                 completes_pass,
-            } => ActorBody::RecordEvidence {
-                inspection,
-                pass,
-                evidence: evidence.clone(),
-                completes_pass,
+            } => match self.called_up_record(inspection, pass, image) {
+                Some(scan) => ActorBody::live_pass(inspection, scan, evidence.clone()),
+                None => ActorBody::RecordEvidence {
+                    inspection,
+                    pass,
+                    evidence: evidence.clone(),
+                    completes_pass,
+                },
             },
             Event::EvidenceAfterConclusion {
                 inspection,
@@ -155,12 +160,22 @@ impl Ledger {
                 ref scan,
                 ref analysis,
                 ..
-            } if scan.origin.scanner().is_none() && *by != Actor::Cluster => ActorBody::RecordEvidence {
-                inspection,
-                pass: self.scan_pass_of(inspection),
-                evidence: analysis.evidence.clone(),
-                completes_pass: true,
-            },
+            } if scan.origin.scanner().is_none() && *by != Actor::Cluster => {
+                let (pass, evidence) = (self.scan_pass_of(inspection), analysis.evidence.clone());
+                match scan.fingerprint.and(scan.origin.lane()) {
+                    Some(lane) => {
+                        let proposed =
+                            Scan::of_live_pass(lane, (inspection, pass), scan.named.clone(), scan.fingerprint);
+                        ActorBody::live_pass(inspection, proposed, evidence)
+                    }
+                    None => ActorBody::RecordEvidence {
+                        inspection,
+                        pass,
+                        evidence,
+                        completes_pass: true,
+                    },
+                }
+            }
             Event::ScanRecorded {
                 inspection,
                 ref scan,

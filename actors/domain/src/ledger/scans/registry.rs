@@ -138,9 +138,11 @@ pub(in crate::ledger) struct Registry {
     pub(in crate::ledger) traffic: Traffic,
     /// None between commands.
     pub(super) lane_check: Option<LaneCheck>,
+    /// A called-up pass that reused an image. None between commands.
+    pub(super) pass_to_abort: Option<(InspectionNo, LaneId)>,
 }
 
-canonical!(struct Registry { scanners, slots, oldest_first } besides { traffic, lane_check });
+canonical!(struct Registry { scanners, slots, oldest_first } besides { traffic, lane_check, pass_to_abort });
 
 impl Registry {
     pub(super) fn slot(&self, id: Digest, scanned_number: &EquipmentId) -> Option<&Slot> {
@@ -234,6 +236,7 @@ impl Registry {
             && let Some(scanner) = scan.origin.scanner().and_then(|id| self.scanners.get_mut(id))
         {
             scanner.last_recorded = Some(at);
+            scanner.update_fault(scan);
         }
     }
 

@@ -65,7 +65,7 @@ pub enum ActorBody {
         /// The inspection.
         inspection: InspectionNo,
     },
-    /// Lane: records evidence from a pass.
+    /// Lane: records evidence from a live pass. From cluster version 7, lanes send [`Self::RecordPass`] instead.
     RecordEvidence {
         /// The inspection.
         inspection: InspectionNo,
@@ -111,7 +111,8 @@ pub enum ActorBody {
         lane: Option<LaneId>,
     },
     /// Lane: records the evidence from a scanner record. The record either comes from the lane's inbox, or has no
-    /// container number and was matched to this visit by the lane. Needs cluster version 6.
+    /// container number and was matched to this visit by the lane. Needs cluster version 6. From version 7, it also
+    /// ends a [live pass](Self::live_pass).
     RecordPass {
         /// The visit, open or ended.
         inspection: InspectionNo,
@@ -153,6 +154,19 @@ canonical!(enum ActorBody {
     80 => CompleteRescan { inspection }
 });
 
+impl ActorBody {
+    /// Returns the command that ends a live pass. `scan` comes from [`Scan::of_live_pass`].
+    pub fn live_pass(inspection: InspectionNo, scan: Scan, evidence: Vec<Evidence>) -> Self {
+        // A live pass cannot be retried, so the ledger accepts it whichever documents it was compared with.
+        let manifest = Digest([0; 32]);
+        Self::RecordPass {
+            inspection,
+            scan: Arc::new(scan),
+            analysis: Analysis { evidence, manifest },
+        }
+    }
+}
+
 /// Why a call-up or pass was aborted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AbortCause {
@@ -160,7 +174,7 @@ pub enum AbortCause {
     NodeLost,
     /// The lane was moved to another node.
     LaneMoved,
-    /// A detector of the lane was lost.
+    /// A detector of the lane was lost, or its readings could not be accepted.
     DeviceLost,
     /// The container never came, or the pass never ended.
     TimedOut,

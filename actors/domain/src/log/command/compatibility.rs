@@ -1,8 +1,10 @@
 //! Version compatibility: the cluster version that a command needs, and how it is downgraded for older nodes.
 
+use std::sync::Arc;
+
 use super::{
     ActorBody, ActorCommand, ClusterCommand, CommandBody, DocumentCommand, ExternalBody, ExternalCommand, Revision,
-    TargetingCommand, VisitCommand,
+    ScanCommand, TargetingCommand, VisitCommand,
 };
 use crate::auth::session::Login;
 use crate::base::detail::legacy;
@@ -15,6 +17,7 @@ use crate::screening::chart_key::ChartKey;
 use crate::screening::policy::Policy;
 use crate::sensing::evidence::{Evidence, Modality, SampleFinding};
 use crate::sensing::reading::SCORE_INTERPRETER;
+use crate::sensing::scan::VehicleClues;
 
 impl CommandBody {
     /// Returns the cluster version that a binary must support to decode this command. Typed details do not count,
@@ -61,6 +64,7 @@ impl CommandBody {
         let by_content = by_content.max(v6_declaration.map(|_| Version::V6));
         let by_content = by_content.max(self.has_custom_sensor_kind().then_some(Version::V3));
         let by_content = by_content.max(self.has_gases().then_some(Version::V5));
+        let by_content = by_content.max(self.has_version_7_record().then_some(Version::V7));
         by_kind.max(by_content.unwrap_or(Version::V1))
     }
 
@@ -68,7 +72,7 @@ impl CommandBody {
         use {ActorBody as A, ClusterCommand as C, DocumentCommand as D, ExternalBody as E, VisitCommand as V};
         match self {
             Self::External(ExternalCommand {
-                body: E::Scan(super::ScanCommand::Install { .. } | super::ScanCommand::Receive { .. }),
+                body: E::Scan(ScanCommand::Install { .. } | ScanCommand::Receive { .. }),
                 ..
             })
             | Self::Actor(ActorCommand {
@@ -82,7 +86,7 @@ impl CommandBody {
             })
             | Self::Cluster(C::ScannerHeartbeat { .. }) => Version::V6,
             Self::External(ExternalCommand {
-                body: E::Scan(super::ScanCommand::Record { scan, .. }),
+                body: E::Scan(ScanCommand::Record { scan, .. }),
                 ..
             }) if scan.needs_version_6() => Version::V6,
             Self::External(ExternalCommand {
@@ -274,6 +278,88 @@ impl CommandBody {
         }
     }
 
+    /// Whether a scan, analysis or report in the command needs cluster version 7. Earlier versions did not check the
+    /// finding codes of these commands, so older codes must not count.
+    fn has_version_7_record(&self) -> bool {
+        let is_new = |finding: &Finding| finding.code.min_version() == Version::V7;
+        let has_new_finding = |evidence: &[Evidence]| {
+            evidence
+                .iter()
+                .flat_map(|item| &item.findings)
+                .any(|item| is_new(&item.finding))
+        };
+        match self {
+            Self::Actor(ActorCommand {
+                body: ActorBody::RecordPass { scan, .. },
+                ..
+            }) if scan.origin.scanner().is_none() => true,
+            Self::Actor(ActorCommand {
+                body: ActorBody::RecordPass { scan, analysis, .. },
+                ..
+            })
+            | Self::External(ExternalCommand {
+                body: ExternalBody::Scan(ScanCommand::Record { scan, analysis, .. }),
+                ..
+            }) => scan.needs_version_7() || has_new_finding(&analysis.evidence),
+            Self::Actor(ActorCommand {
+                body: ActorBody::ReanalyseScan { analysis, .. },
+                ..
+            })
+            | Self::Cluster(ClusterCommand::ReanalyseScan { analysis, .. }) => has_new_finding(&analysis.evidence),
+            Self::Cluster(ClusterCommand::AssessCanary { evidence, .. }) => has_new_finding(evidence),
+            Self::External(command) => match &command.body {
+                ExternalBody::Scan(ScanCommand::Receive { scan, .. }) => scan.needs_version_7(),
+                ExternalBody::Document(DocumentCommand::Report(report)) => report.findings.iter().any(is_new),
+                _ => false,
+            },
+            _ => false,
+        }
+    }
+
+    /// Replaces what [`Self::has_version_7_record`] finds, where an older form exists.
+    fn downgrade_record_to(&mut self, version: Version) {
+        let downgrade = |finding: &mut Finding| {
+            if finding.code.min_version() < Version::V7 {
+                return true;
+            }
+            let is_kept = !finding.code.is_omitted_at(version);
+            finding.code = finding.code.downgrade_to(version);
+            is_kept
+        };
+        let (scan, evidence) = match self {
+            Self::Actor(ActorCommand {
+                body: ActorBody::RecordPass { scan, analysis, .. },
+                ..
+            })
+            | Self::External(ExternalCommand {
+                body: ExternalBody::Scan(ScanCommand::Record { scan, analysis, .. }),
+                ..
+            }) => (Some(scan), Some(&mut analysis.evidence)),
+            Self::Actor(ActorCommand {
+                body: ActorBody::ReanalyseScan { analysis, .. },
+                ..
+            })
+            | Self::Cluster(ClusterCommand::ReanalyseScan { analysis, .. }) => (None, Some(&mut analysis.evidence)),
+            Self::Cluster(ClusterCommand::AssessCanary { evidence, .. }) => (None, Some(evidence)),
+            Self::External(ExternalCommand {
+                body: ExternalBody::Scan(ScanCommand::Receive { scan, .. }),
+                ..
+            }) => (Some(scan), None),
+            Self::External(ExternalCommand {
+                body: ExternalBody::Document(DocumentCommand::Report(report)),
+                ..
+            }) => return report.findings.retain_mut(downgrade),
+            _ => return,
+        };
+        if let Some(scan) = scan.filter(|scan| scan.needs_version_7()).map(Arc::make_mut) {
+            scan.clues = VehicleClues::default();
+            scan.findings.retain_mut(downgrade);
+        }
+        for item in evidence.into_iter().flatten() {
+            item.findings.retain_mut(|item| downgrade(&mut item.finding));
+        }
+    }
+
     /// Returns the policy that the command adds, if any.
     fn policy(&self) -> Option<&Policy> {
         match self {
@@ -321,12 +407,18 @@ impl CommandBody {
     pub fn downgrade_to(&mut self, version: Version) {
         self.downgrade_content_to(version);
         if version < Version::V7 {
+            self.downgrade_record_to(version);
             legacy::downgrade(self);
         }
     }
 
     fn downgrade_content_to(&mut self, version: Version) {
-        let downgrade = |finding: &mut Finding| finding.code = finding.code.downgrade_to(version);
+        let downgrade = |finding: &mut Finding| {
+            if version < Version::V7 {
+                finding.downgrade_unreadable_value();
+            }
+            finding.code = finding.code.downgrade_to(version);
+        };
         let sources = match self {
             Self::External(ExternalCommand {
                 body:
@@ -348,6 +440,10 @@ impl CommandBody {
                 truncate_descriptions(version, declaration.as_mut(), findings);
                 return findings.iter_mut().for_each(downgrade);
             }
+            Self::External(ExternalCommand {
+                body: ExternalBody::Document(DocumentCommand::Report(report)),
+                ..
+            }) => return report.findings.iter_mut().for_each(downgrade),
             Self::Actor(ActorCommand {
                 body: ActorBody::Profile { evidence, .. },
                 ..

@@ -98,6 +98,7 @@ impl Inspection {
                         .lane_work
                         .rescan_order
                         .is_some_and(|(_, at)| was_captured_before(at, RESCAN_CLOCK_MARGIN_MS))
+                    || (self.awaits_rescan() && self.live_passes.has_image_of(&scan))
             }
         };
         if existing.is_none() && scan.origin.lane() == self.visit.lane_work.advised_lane.map(|(lane, _)| lane) {

@@ -170,6 +170,7 @@ impl ScenarioRunner {
                 pass,
                 evidence,
                 completes_pass,
+                ..
             } => format!(
                 ": {} pass {pass}{}{}",
                 self.name_of(*inspection),

@@ -1,0 +1,149 @@
+//! What a visit keeps of its called-up live passes, so that they get the same safeguards as scans (invariant P24).
+
+use crate::base::codec::{Canonical, CodecError, Reader, put_tagged, take_tagged, to_bytes};
+use crate::base::finding::FindingCode;
+use crate::base::id::{Digest, InspectionNo, LaneId, PassNo, Timestamp};
+use crate::freight::equipment::EquipmentId;
+use crate::screening::inspection::Inspection;
+use crate::screening::scans::FIRST_SCAN_PASS;
+use crate::sensing::evidence::{Evidence, Modality};
+use crate::sensing::scan::{Fingerprint, ImageSetup, Origin, Scan, VehicleClues};
+
+/// Both types below are encoded directly before a `bool`, which never starts with this byte.
+const TAG: u8 = 0x80;
+
+/// The result of comparing a called-up pass's image with earlier images. A copy is recorded as a scan instead.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum PassImage {
+    /// The pass was recorded before cluster version 7.
+    #[default]
+    Unchecked,
+    /// The pass has no image to compare.
+    Absent,
+    /// The image is no copy.
+    Original(Fingerprint),
+}
+
+impl PassImage {
+    pub(crate) fn checked(fingerprint: Option<Fingerprint>) -> Self {
+        fingerprint.map_or(Self::Absent, Self::Original)
+    }
+
+    pub(crate) fn fingerprint(self) -> Option<Fingerprint> {
+        match self {
+            Self::Original(fingerprint) => Some(fingerprint),
+            Self::Unchecked | Self::Absent => None,
+        }
+    }
+}
+
+impl Canonical for PassImage {
+    fn put(&self, out: &mut Vec<u8>) {
+        put_tagged(TAG, &(*self != Self::Unchecked).then(|| self.fingerprint()), out);
+    }
+
+    fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
+        Ok(take_tagged::<Option<_>>(TAG, "pass image", from)?.map_or(Self::Unchecked, Self::checked))
+    }
+}
+
+/// The state of a visit's called-up passes. Passes from before cluster version 7 leave it empty.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct LivePasses {
+    fingerprints: Vec<Fingerprint>,
+    is_recorded: bool,
+    /// Officers have released the container since its last called-up pass.
+    is_cleared: bool,
+}
+
+impl Canonical for LivePasses {
+    fn put(&self, out: &mut Vec<u8>) {
+        let state = self.is_recorded.then(|| (self.fingerprints.clone(), self.is_cleared));
+        put_tagged(TAG, &state, out);
+    }
+
+    fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
+        let state: Option<(Vec<Fingerprint>, bool)> = take_tagged(TAG, "live passes", from)?;
+        let is_recorded = state.is_some();
+        let (fingerprints, is_cleared) = state.unwrap_or_default();
+        Ok(Self {
+            fingerprints,
+            is_recorded,
+            is_cleared,
+        })
+    }
+}
+
+impl LivePasses {
+    pub(crate) fn record(&mut self, image: PassImage) {
+        (self.is_recorded, self.is_cleared) = (image != PassImage::Unchecked, false);
+        self.fingerprints.extend(image.fingerprint());
+    }
+
+    pub(crate) fn clear_suspicion(&mut self) {
+        self.is_cleared = self.is_recorded;
+    }
+
+    pub(crate) fn is_recorded(&self) -> bool {
+        self.is_recorded
+    }
+
+    /// Returns whether `scan` repeats the image of a pass. A real rescan shows the same load, so only an equal
+    /// fingerprint counts.
+    pub(crate) fn has_image_of(&self, scan: &Scan) -> bool {
+        scan.fingerprint.is_some_and(|image| self.fingerprints.contains(&image))
+    }
+}
+
+impl Inspection {
+    /// Returns whether a called-up pass left a suspicion that no officer has cleared. The verdict on such a pass is the
+    /// conclusion, because a canary policy or the policy's rescan may take part in it.
+    pub(crate) fn has_suspicious_pass(&self) -> bool {
+        self.live_passes.is_recorded && !self.live_passes.is_cleared && self.has_suspicious_conclusion()
+    }
+}
+
+impl Scan {
+    /// Returns the record that a lane proposes for a live pass. The ledger reads its id, which names the pass, and its
+    /// fingerprint, and derives the other fields itself.
+    pub fn of_live_pass(
+        lane: LaneId,
+        (inspection, pass): (InspectionNo, PassNo),
+        equipment: EquipmentId,
+        fingerprint: Option<Fingerprint>,
+    ) -> Self {
+        let id = live_pass_id(inspection, pass);
+        Self {
+            id,
+            revision: id,
+            clues: VehicleClues::default(),
+            origin: Origin::Lane(lane),
+            limited_to: None,
+            captured_at: Timestamp::ZERO,
+            named: equipment,
+            position: 0,
+            containers: 1,
+            setup: ImageSetup::default(),
+            fingerprint,
+            files: Vec::new(),
+            record: None,
+            names: Vec::new(),
+            findings: Vec::new(),
+        }
+    }
+}
+
+/// Returns the id under which a pass is proposed. Repeat passes share one, because the ledger numbers them.
+pub(crate) fn live_pass_id(inspection: InspectionNo, pass: PassNo) -> Digest {
+    Digest::of(&to_bytes(&(inspection, pass.min(FIRST_SCAN_PASS))))
+}
+
+/// Returns the alarm that a live portal reported in its `SourceDocument`, unless it is for gamma rays that the declared
+/// goods explain.
+pub(super) fn streamed_portal_alarm(evidence: &Evidence) -> Option<FindingCode> {
+    use FindingCode::{DeviceFault, GammaUnexplained, NaturalExplained, PortalAlarm, PortalGammaAlarm};
+    let has = |code| evidence.findings.iter().any(|item| item.finding.code == code);
+    let is_explained = || has(NaturalExplained) && !has(GammaUnexplained) && !has(DeviceFault);
+    let code = [PortalAlarm, PortalGammaAlarm].into_iter().find(|code| has(*code))?;
+    (evidence.modality == Modality::Radiation && (code == PortalAlarm || !is_explained())).then_some(code)
+}
