@@ -219,7 +219,7 @@ impl Facts {
             announced_at: case.announced_at,
             terminal: case.terminal.clone(),
             source: case.source.clone(),
-            missed_checks: MissedCheck::all_of(case),
+            missed_checks: MissedCheck::all_of(case, timeline.lane),
             placeholder: case.equipment.is_placeholder(),
             stage: match case.visit.closure.as_deref() {
                 // Two kinds of visit that a scan opened without an announcement do not count as containers: those whose

@@ -17,13 +17,15 @@ pub struct MissedCheck {
 
 impl MissedCheck {
     /// Returns the checks of `case` that were not made.
-    pub fn all_of(case: &Inspection) -> Vec<Self> {
+    ///
+    /// An inspection does not record the lane of a live pass, so the caller supplies it as `pass_lane`.
+    pub fn all_of(case: &Inspection, pass_lane: Option<LaneId>) -> Vec<Self> {
         let checks = case.checks_under(None);
         let missed = checks
             .into_iter()
             .filter(|check| matches!(check.state, CheckState::NotMade(_)));
         Vec::from_iter(missed.map(|check| Self {
-            lane: check.lane,
+            lane: check.lane.or(pass_lane.filter(|_| check.source.is_some())),
             source: check.source,
             name: check.kind.name().to_owned(),
         }))

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use portcullis_consensus::Consensus;
 use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::finding::is_exercise;
-use portcullis_domain::id::{EntryNo, InspectionNo, Timestamp};
+use portcullis_domain::id::{EntryNo, InspectionNo, LaneId, Timestamp};
 use portcullis_domain::inspection::{Ruling, Stage};
 use portcullis_domain::policy::Tier;
 use portcullis_domain::selection::Channel;
@@ -32,6 +32,7 @@ struct OpenVisit {
     announced_at: Timestamp,
     queued_at: Option<Timestamp>,
     pass_started_at: Option<Timestamp>,
+    pass_lane: Option<LaneId>,
     tier: Option<&'static str>,
     /// The strictest check that the container was selected for.
     channel: Option<Channel>,
@@ -90,8 +91,11 @@ impl Projection for PortProjection {
             // The published ledger can be behind the entry.
             let _ = self.consensus.watch_log_size().wait_for(|size| *size > entry.0).await;
             let case = self.consensus.with_ledger(|ledger| ledger.inspection(no).cloned());
-            let missed = case.map(|case| MissedCheck::all_of(&case)).unwrap_or_default();
-            counters().update_visit(no, |visit| visit.missed_checks = missed);
+            if let Some(case) = case {
+                counters().update_visit(no, |visit| {
+                    visit.missed_checks = MissedCheck::all_of(&case, visit.pass_lane)
+                });
+            }
         }
         counters().record_leaf(leaf);
     }
@@ -131,6 +135,7 @@ impl PortMetrics {
                     announced_at: inspection.announced_at,
                     queued_at: None,
                     pass_started_at: None,
+                    pass_lane: inspection.stage.lane(),
                     tier: inspection
                         .conclusion
                         .as_ref()
@@ -251,6 +256,7 @@ impl Counters {
                     announced_at: leaf.at,
                     queued_at: None,
                     pass_started_at: None,
+                    pass_lane: None,
                     tier: None,
                     channel: None,
                     missed_checks: Vec::new(),
@@ -320,8 +326,10 @@ impl Counters {
                     self.wait_time.add(seconds_since(queued), trace);
                 }
             }
-            Event::PassStarted { inspection, .. } => {
-                self.update_visit(*inspection, |visit| visit.pass_started_at = Some(leaf.at));
+            Event::PassStarted { inspection, lane, .. } => {
+                self.update_visit(*inspection, |visit| {
+                    (visit.pass_started_at, visit.pass_lane) = (Some(leaf.at), Some(*lane))
+                });
             }
             Event::EvidenceRecorded { .. } | Event::EvidenceAfterConclusion { .. } | Event::ScanRecorded { .. } => {
                 for finding in leaf.event.evidence().iter().flat_map(|evidence| &evidence.findings) {

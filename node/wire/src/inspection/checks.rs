@@ -53,6 +53,7 @@ pub(super) fn qualified_headline(audience: Audience, tier: Tier, cause: &Cause, 
 pub fn add_offline_checks(encoded: &mut pb::Inspection, case: &Inspection, policy: &Policy) {
     let mut checks = case.checks(policy);
     checks.retain(|check| !matches!(check.kind, CheckKind::Identity | CheckKind::Parties));
+    checks.iter_mut().for_each(|check| check.source = None);
     encoded.checks = checks.iter().map(encode_check).collect();
     if let Some((tier, explanation)) = case.proposed_tier().zip(explain(policy, case))
         && let Some(headline) = qualified_headline(Audience::Customs, tier, &explanation.cause, &checks)
