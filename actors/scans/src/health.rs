@@ -22,9 +22,12 @@ use crate::subject::SensorResult;
 
 /// The plausible background of a portal's best plastic panel, in counts/s. Recorded panels have about 400.
 const PANEL_BACKGROUND_RATES: std::ops::RangeInclusive<f64> = 50.0..=20_000.0;
-/// A detector is stuck after this many equal samples of at least [`SIGNIFICANT_COUNTS`]. Poisson counts do that with a
-/// probability below 1e-11.
-const STUCK_SAMPLES: usize = 12;
+/// A detector is stuck if Poisson counts would repeat as often with a lower probability than this.
+const REPEAT_PROBABILITY_MIN: f64 = 1e-11;
+/// The count rate is compared with the background over this time.
+const SHADOW_WINDOW_S: f64 = 2.4;
+/// A neutron burst exceeds the median sample by this many standard deviations.
+const BURST_SIGMAS: f64 = 10.0;
 const SIGNIFICANT_COUNTS: u64 = 20;
 /// No truck shields a detector down to this share of its background. Recorded trucks leave about 0.8.
 const SHADOW_SHARE_MIN: f64 = 0.2;
@@ -102,6 +105,7 @@ pub fn inspect_files(scan: &mut Scan, files: &[(usize, FileKind, &[u8])], ledger
         };
         for (code, detail) in [
             (FindingCode::DeviceFault, portal_fault(&record, background.as_ref())),
+            (FindingCode::NeutronAlarm, neutron_burst(&record, background.as_ref())),
             (alarm_code, alarm),
         ] {
             if let Some(detail) = detail.filter(|_| scan.findings.iter().all(|known| known.code != code)) {
@@ -168,6 +172,40 @@ fn count_rate(series: &[&DetectorSample]) -> Option<f64> {
         .filter(|rate| rate.is_finite())
 }
 
+/// Returns whether a run of equal samples is too long for chance.
+fn is_stuck(run: &[&DetectorSample]) -> bool {
+    let repeat_probability = 1.0 / (std::f64::consts::TAU * run[0].counts as f64).sqrt();
+    run[0].counts >= SIGNIFICANT_COUNTS
+        && libm::pow(repeat_probability, (run.len() - 1) as f64) < REPEAT_PROBABILITY_MIN
+}
+
+/// Finds a neutron burst in a pass without a neutron background. The interpreter then takes the background from one end
+/// of the pass, and misses a source at that end.
+fn neutron_burst(record: &RadiationRecord, separate_background: Option<&RadiationRecord>) -> Option<Detail> {
+    fn neutron_detectors(sample: &Sample) -> Vec<&DetectorSample> {
+        sample
+            .detectors
+            .iter()
+            .filter(|item| item.kind == DetectorKind::Neutron)
+            .collect()
+    }
+    let embedded = record
+        .samples
+        .iter()
+        .filter(|sample| sample.class == SampleClass::Background);
+    let mut backgrounds = embedded.chain(separate_background.into_iter().flat_map(|file| &file.samples));
+    if backgrounds.any(|sample| !neutron_detectors(sample).is_empty()) {
+        return None;
+    }
+    let samples = pass_samples(record).map(neutron_detectors);
+    let mut rates = Vec::from_iter(samples.filter_map(|items| Some((count_rate(&items)?, live_time_s(&items)))));
+    rates.sort_by(|left, right| left.0.total_cmp(&right.0));
+    let median = rates.get(rates.len().saturating_sub(1) / 2)?.0;
+    let is_burst =
+        |&(rate, seconds): &(f64, f64)| (rate - median) * seconds > BURST_SIGMAS * (median * seconds + 1.0).sqrt();
+    rates.iter().any(is_burst).then(|| detail!("portal-neutron-burst"))
+}
+
 fn portal_fault(record: &RadiationRecord, separate_background: Option<&RadiationRecord>) -> Option<Detail> {
     if record.status.has_fault {
         return Some(detail!("portal-reports-fault"));
@@ -190,15 +228,16 @@ fn portal_fault(record: &RadiationRecord, separate_background: Option<&Radiation
     }
     pass.into_iter().find_map(|(name, series)| {
         let mut runs = series.chunk_by(|left, right| left.counts == right.counts);
-        if runs.any(|run| run.len() >= STUCK_SAMPLES && run[0].counts >= SIGNIFICANT_COUNTS) {
+        if runs.any(is_stuck) {
             return Some(detail!("portal-counts-stuck"));
         }
         let rate_min = SHADOW_SHARE_MIN * count_rate(background.get(name)?)?;
         let is_low = |part: &[&DetectorSample]| {
             rate_min * live_time_s(part) >= SIGNIFICANT_COUNTS as f64 && count_rate(part) < Some(rate_min)
         };
+        let window = (SHADOW_WINDOW_S * series.len() as f64 / live_time_s(&series)).round() as usize;
         series
-            .windows(STUCK_SAMPLES.min(series.len()))
+            .windows(window.clamp(1, series.len()))
             .any(is_low)
             .then(|| detail!("portal-counts-low"))
     })

@@ -11,3 +11,4 @@ portal-counts-low = a gamma detector counts too little for the shadow of a truck
 portal-neutrons-stopped = the neutron detectors have stopped counting
 portal-pass-incomplete = a part of the pass is missing or unreadable
 portal-log-gap = the portal's log has a gap in or before this pass, which may hide an alarm
+portal-neutron-burst = one sample has far more neutrons than the rest of the pass

@@ -34,6 +34,8 @@ impl Scan {
 
     fn shows_underside(&self, [roof, _, right, left]: &Corners, first_column: usize) -> bool {
         let middle_row = (roof.1.midpoint(left.1)).min(self.height - 1) as usize;
+        // Higher rows are left out, because a faulty detector row can be as bright as air.
+        let first_row = left.1.min(self.height * 7 / 8) as usize;
         let [left, right] = [left, right].map(|corner| first_column + corner.0 as usize);
         let margin = left.abs_diff(right) / 40 + 1;
         let share_above = |transmission: f64, row: usize, columns: &Range<usize>| {
@@ -46,9 +48,9 @@ impl Scan {
             left.saturating_sub(2 * margin)..left.saturating_sub(margin),
             right + margin..right + 2 * margin,
         ];
-        (middle_row..self.height as usize).rev().any(|row| {
+        (first_row..self.height as usize).rev().any(|row| {
             let has_chassis = |columns: &Range<usize>| {
-                share_above(CHASSIS_TRANSMISSION_MAX, middle_row, columns) > 0.9
+                share_above(AIR_TRANSMISSION_MIN, middle_row, columns) > 0.5
                     && share_above(CHASSIS_TRANSMISSION_MAX, row, columns) < 0.1
             };
             share_above(AIR_TRANSMISSION_MIN, row, &under) >= AIR_SHARE_MIN || beside.iter().any(has_chassis)

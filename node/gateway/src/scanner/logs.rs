@@ -102,6 +102,12 @@ fn edges(file: &File, start: u64, end: u64) -> io::Result<[Vec<u8>; 2]> {
     Ok([read_at(file, start, length)?, read_at(file, end - length, length)?])
 }
 
+/// Returns whether `copy` is named like `tickets.csv.1` or `tickets.csv-20260301` for the log `tickets.csv`.
+fn is_rotated_copy(copy: &str, log: &str) -> bool {
+    copy.strip_prefix(log)
+        .is_some_and(|suffix| suffix.starts_with(['.', '-', '_']))
+}
+
 fn is_compressed(entry: &Entry) -> bool {
     glob_matches("*.gz", entry.split_path().1)
 }
@@ -330,7 +336,17 @@ impl Logs {
             .is_some_and(|tail| tail.was_appended_to(&file, entry));
         let is_first_read = !self.contains(entry);
         if !has_grown {
-            let tail = Tail::start(&file, entry, scanner, self.tails.get(name))?;
+            let rotated = || {
+                self.tails
+                    .iter()
+                    .find(|(other, tail)| tail.reader.is_table() && is_rotated_copy(other, name))
+                    .map(|(_, tail)| tail)
+            };
+            let tail = Tail::start(&file, entry, scanner, self.tails.get(name).or_else(rotated))?;
+            if tail.is_some() {
+                // The next poll reads the table that continues this one.
+                self.non_logs.retain(|other, _| !is_rotated_copy(name, other));
+            }
             self.remove_tail(name);
             self.tails.extend(tail.map(|tail| (name.clone(), tail)));
         }

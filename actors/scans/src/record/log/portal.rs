@@ -127,9 +127,11 @@ impl<'a> Line<'a> {
     }
 }
 
-/// Returns whether the line contains portal counts and a timestamp.
+/// Returns whether the line contains portal counts and a timestamp, or is a sample whose time is unreadable.
 pub(super) fn is_measurement(text: &str) -> bool {
-    Line::parse(text).is_measurement()
+    let (line, cells) = (Line::parse(text), Vec::from_iter(text.split(SEPARATORS)));
+    let has_counts = (5..=6).contains(&cells.len()) && cells[1..5].iter().all(|cell| cell.parse::<u32>().is_ok());
+    line.is_measurement() || (has_counts && SAMPLE_TAGS.contains(&line.tag))
 }
 
 impl PortalLog {

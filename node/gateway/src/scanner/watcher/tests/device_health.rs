@@ -173,6 +173,14 @@ fn observations_are_signed_apart_from_their_record() {
 fn unflagged_faults_are_found() {
     for (text, expected) in [
         (quiet(0), ""),
+        (pass_with(0, 400, |index| 1_600 + index / 8), "portal-counts-stuck"),
+        (quiet(0).replace(&line("NB", 2, -1), ""), ""),
+        (
+            quiet(0)
+                .replace(&line("NB", 2, -1), "")
+                .replace(&line("NS", 2, 4), &line("NS", 40, 4)),
+            "portal-neutron-burst",
+        ),
         (line("GS", 0, 0) + "GX\n", "portal-counts-low"),
         (pass_with(0, 2_400, |index| 70 + index % 7), "portal-counts-low"),
         (pass_with(0, 400, |index| 900_000 + index), ""),
@@ -455,4 +463,21 @@ fn stored_offset_outlasts_a_backlog_but_not_a_new_time_zone() {
         scale.restart();
         assert_eq!(scale.append_at(3_700, &ticket(3_700))[0].captured_at.0, at(expected));
     }
+}
+
+#[test]
+fn table_without_a_header_takes_that_of_its_rotated_copy() {
+    let mut fixture = Fixture::new(SCALE, 0);
+    fixture.append("device.log.1", HEADER);
+    fixture.append(LOG, ticket(0));
+    fixture.poll();
+    assert_eq!(fixture.scans()[0].clues.payload_kg, Some(24_900));
+}
+
+#[test]
+fn log_without_readable_times_keeps_its_alarm() {
+    assert_eq!(
+        last_record(LOG, "NA,60,60,60,60,????\nGX\n").alarms,
+        ["the portal's neutron alarm"]
+    );
 }
