@@ -13,7 +13,8 @@ use serde_json::json;
 /// Fails if no mutant has this name.
 pub(crate) fn list_or_enable(name: Option<&str>, list: bool) -> anyhow::Result<bool> {
     if list {
-        for mutant in Mutant::ALL {
+        // The mishap campaign catches the mutants of P26.
+        for mutant in Mutant::ALL.iter().filter(|mutant| mutant.about().promise != "P26") {
             let info = mutant.about();
             let line = json!({ "name": info.name, "broken": info.broken, "promise": info.promise });
             writeln!(std::io::stdout(), "{line}")?;

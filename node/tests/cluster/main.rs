@@ -41,6 +41,7 @@ mod lake;
 mod login;
 mod manifest_models;
 mod membership;
+mod mishaps;
 mod monitoring;
 mod operating;
 mod otlp;

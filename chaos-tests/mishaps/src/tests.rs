@@ -1,0 +1,75 @@
+use std::collections::BTreeSet;
+
+use portcullis_domain::version::Version;
+
+use crate::mishap::{FileFault, Mishap, Source, TruckFault};
+use crate::oracle::Violation;
+use crate::story::{Cargo, Feature, SUSPECT, Story, Truck};
+use crate::{Campaign, compare_transports, measure_workload};
+
+#[test]
+fn finds_and_shrinks_the_slow_truck_that_version_6_releases() {
+    let suspect = Truck {
+        cargo: Cargo::GammaSource,
+        ..Truck::compliant(SUSPECT, 300)
+    };
+    let mut smallest = Story::new(vec![suspect]);
+    smallest.add(SUSPECT, Mishap::Truck(TruckFault::WaitsAfterPortalSeconds(150)));
+    let mut story = smallest.clone();
+    story.trucks.insert(0, Truck::compliant(0, 60));
+    story.features.insert(Feature::Analysts);
+    story.add(0, Mishap::File(Source::Camera, FileFault::Lost));
+
+    let mut campaign = Campaign::new(Version::V6).unwrap();
+    let (violation, _) = campaign.judge(&story).violations.pop_first().unwrap();
+    assert!(violation <= Violation::ThreatLeavesDespiteEvidence, "{violation:?}");
+    assert_eq!(campaign.shrink(story, violation, Story::simplifications), smallest);
+}
+
+fn assert_no_violation(seeds: impl IntoIterator<Item = u64>) {
+    let report = Campaign::new(Version::NEWEST).unwrap().run(seeds).unwrap();
+    assert!(report.is_clean(), "{report}");
+}
+
+/// A rotated log, a faulty portal, a slow truck, a wrong number and a ticket without seconds.
+#[test]
+fn a_few_seeds_have_no_violation() {
+    assert_no_violation([22, 327, 370, 453, 621]);
+}
+
+#[test]
+#[ignore = "slow: mishaps"]
+fn one_seed_for_each_mishap_has_no_violation() {
+    assert_no_violation(0..Mishap::catalogue().len() as u64);
+}
+
+#[test]
+#[ignore = "slow: mishaps"]
+fn every_mishap_takes_effect() {
+    let (mut campaign, mut unused) = (
+        Campaign::new(Version::NEWEST).unwrap(),
+        BTreeSet::from_iter(Mishap::catalogue()),
+    );
+    for story in (0..2000).map(Story::draw) {
+        if story.mishaps.iter().any(|(_, mishap)| unused.contains(mishap)) {
+            let effective = campaign.effective_mishaps(&story).unwrap();
+            unused.retain(|mishap| !effective.contains(mishap));
+        }
+    }
+    assert_eq!(unused, BTreeSet::new());
+}
+
+#[test]
+#[ignore = "slow: mishaps"]
+fn transports_give_the_same_stages_checks_and_alarms() {
+    let differences = compare_transports(Version::NEWEST, (0..100).step_by(4).chain([94])).unwrap();
+    assert!(differences.is_empty(), "{}", differences.join("\n"));
+}
+
+#[test]
+#[ignore = "slow: mishaps"]
+fn ordinary_traffic_stays_within_the_limits_on_actions_and_stopped_neighbours() {
+    for row in measure_workload(Version::NEWEST, 0).unwrap() {
+        assert!(row.is_within_limit(), "{row}");
+    }
+}

@@ -1,0 +1,20 @@
+//! A mutant affects its whole process, so this test has an executable of its own.
+
+use portcullis_domain::mutant::{Mutant, activate};
+use portcullis_domain::version::Version;
+use portcullis_mishaps::Campaign;
+
+/// Seeds that have caught a mutant. After a change to the stories, find new ones with `--mutant`.
+const SEEDS: [u64; 9] = [16, 99, 327, 370, 453, 566, 1377, 2700, 375];
+
+#[test]
+#[ignore = "slow: mishaps"]
+fn the_campaign_catches_every_mutant_of_its_invariant() {
+    let mut campaign = Campaign::new(Version::NEWEST).unwrap();
+    let report = campaign.run(SEEDS).unwrap();
+    assert!(report.is_clean(), "{report}");
+    for &mutant in Mutant::ALL.iter().filter(|mutant| mutant.about().promise == "P26") {
+        activate(mutant);
+        assert!(SEEDS.iter().any(|&seed| campaign.violates(seed)), "{mutant:?} survived");
+    }
+}
