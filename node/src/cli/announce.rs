@@ -552,6 +552,9 @@ fn default_request_id(announcement: &Announcement) -> Option<RequestId> {
     announcement.manifest.document.as_ref()?;
     // Every release must derive the same id, so findings are hashed in their frozen wording.
     let mut announcement = announcement.clone();
+    for finding in &mut announcement.findings {
+        finding.downgrade_unreadable_value();
+    }
     legacy::downgrade(&mut announcement.findings);
     content_request_id(&to_bytes(&announcement))
 }

@@ -737,13 +737,16 @@ impl ManifestDraft {
         }
     }
 
-    /// Adds a party. Returns false and marks the cell unread if the party is truncated or exceeds `PARTIES_MAX`.
+    /// Adds a party. Returns false and marks the cell unread if the party is garbled or truncated, or exceeds
+    /// `PARTIES_MAX`.
     fn add_party(&mut self, role: PartyRole, [name, address, country]: [&str; 3], position: CellPosition) -> bool {
         let full_value = PartyDetails { name, address, country }.to_value();
         let party = (role, truncate(&full_value, TEXT_MAX).to_owned());
         let is_new = !self.parties.contains(&party);
         let exceeds_party_limit = is_new && self.parties.len() >= PARTIES_MAX;
-        let is_complete = !exceeds_party_limit && full_value.len() <= TEXT_MAX;
+        // An export writes question marks for characters that it cannot encode.
+        let is_garbled = name.contains("??") && !name.contains(char::is_alphanumeric);
+        let is_complete = !exceeds_party_limit && !is_garbled && full_value.len() <= TEXT_MAX;
         if !is_complete {
             self.usage.register(position, Relevance::Text);
         }

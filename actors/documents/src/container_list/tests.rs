@@ -158,3 +158,10 @@ fn a_destroyed_cell_is_unreadable_rather_than_absent() {
         );
     }
 }
+
+#[test]
+fn a_name_of_question_marks_is_unread() {
+    let list = read(b"Container,Consignee\nMSKU1234565,?????? ????\n", || [0; 16]).unwrap();
+    let findings = &list.rows[0].container.as_ref().unwrap().findings;
+    assert!(findings.iter().any(|finding| finding.code.as_str() == "TEXT_UNREAD"));
+}

@@ -85,7 +85,7 @@ impl DeclaredValue {
 
 impl Finding {
     /// Turns `CHECK_VALUE_UNREADABLE` into the finding that readers reported before cluster version 7.
-    pub(crate) fn downgrade_unreadable_value(&mut self) {
+    pub fn downgrade_unreadable_value(&mut self) {
         if self.code == FindingCode::CheckValueUnreadable {
             let quote = DeclaredValue::ALL.into_iter().find_map(|value| value.quote_in(self));
             let problem = quote.and_then(|quote| quote.get("problem")).and_then(Value::as_detail);

@@ -201,7 +201,9 @@ impl<'a> Measurements<'a> {
         };
         if item.scan.is_some_and(is_dismissed) {
             return None;
-        } else if item.scan.is_some_and(|scan| scan.copy_of.is_some()) {
+        } else if item.evidence.modality == Modality::Radiography
+            && item.scan.is_some_and(|scan| scan.copy_of.is_some())
+        {
             return Some(ScanFlaw::Copy.detail());
         }
         let quote = |code| item.finding(code).map(failure_detail);
