@@ -73,14 +73,14 @@ async fn unannounced_container_is_weighed_and_checked_against_its_late_manifest(
     let findings = &case.evidence.last().unwrap().findings;
     assert!(format!("{findings:?}").contains("MASS_OVER_DECLARED"), "{case:?}");
 
-    let image = case.checks.iter().find(|check| check.name == "image").unwrap();
+    let radiation = case.checks.iter().find(|check| check.name == "radiation").unwrap();
     assert_eq!(
-        (&*image.state, &*image.reason, case.scanned_at_ms),
+        (&*radiation.state, &*radiation.reason, case.scanned_at_ms),
         ("not_made", "no_record", None)
     );
-    eventually("the missing image is counted", async || {
+    eventually("the missing radiation is counted", async || {
         let (_, page) = crate::monitoring::http_get(&cluster.nodes[&1].address.to_string(), "/metrics").await?;
-        let sample = r#"portcullis_checks_not_made_total{check="image",lane="",source=""} 1"#;
+        let sample = r#"portcullis_checks_not_made_total{check="radiation",lane="",source=""} 1"#;
         page.contains(sample).then_some(()).ok_or(page)
     })
     .await;
@@ -90,7 +90,7 @@ async fn unannounced_container_is_weighed_and_checked_against_its_late_manifest(
     let mut sections = report["sections"].as_array().unwrap().iter();
     let rows = &sections.find(|section| section["id"] == "checks").unwrap()["rows"];
     assert!(
-        rows.as_array().unwrap().iter().any(|row| row["id"] == "image//"),
+        rows.as_array().unwrap().iter().any(|row| row["id"] == "radiation//"),
         "{rows}"
     );
 
