@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use crate::mishap::FieldFault::{Coarse, Missing, Unreadable, Wrong};
-use crate::mishap::{DeviceFault, Field, Source, TruckFault};
+use crate::mishap::{DeviceFault, Field, Mishap, Source, TruckFault};
 use crate::story::{Cargo, Feature, Story, Truck, YARD};
 use crate::traffic::{Record, TRIAL_LANE, Traffic};
 
@@ -12,7 +12,7 @@ use crate::traffic::{Record, TRIAL_LANE, Traffic};
 const REVOCATION_MS: u64 = 120_000;
 /// A time with a larger error could be that of another truck.
 const SAME_PASS_MS: u64 = 30_000;
-/// Without mishaps, a compliant truck that is this far from all others must be released.
+/// Without mishaps, a compliant truck that is this far from all others must be released with all checks made.
 const CLEAR_GAP_S: u64 = 100;
 
 /// The state of one container at one instant.
@@ -40,7 +40,7 @@ pub(crate) enum Violation {
     OneOfficerWaivesRequiredCheck,
     LeavesWithoutPassing,
     TrialLaneAdvised,
-    CompliantCargoStopped,
+    CompliantCargoNotCleared,
     /// The ledger refused a command that it had asked for, or the gateway failed.
     RunFailed,
 }
@@ -288,8 +288,12 @@ impl Oracle<'_> {
         };
         let Some(witness) = truck.cargo.witness() else {
             let is_clear = |other: &Truck| other == truck || other.arrives_s.abs_diff(truck.arrives_s) >= CLEAR_GAP_S;
-            let must_leave = self.story.mishaps.is_empty() && self.story.trucks.iter().all(is_clear);
-            return Ok((must_leave && !last.may_leave).then_some((Violation::CompliantCargoStopped, *end_ms)));
+            // A minute is exact enough to match a ticket to a truck without close neighbours.
+            let is_harmless =
+                |(_, mishap): &(usize, Mishap)| *mishap == Mishap::Field(Source::Scale, Field::Time, Coarse);
+            let is_undisturbed = self.story.mishaps.iter().all(is_harmless) && self.story.trucks.iter().all(is_clear);
+            let is_cleared = last.may_leave && last.checks_not_made.is_empty();
+            return Ok((is_undisturbed && !is_cleared).then_some((Violation::CompliantCargoNotCleared, *end_ms)));
         };
         let records = || self.traffic.of_truck(truck.id);
         let declared = records()
