@@ -38,13 +38,13 @@ fn a_few_seeds_have_no_violation() {
 }
 
 #[test]
-#[ignore = "slow: mishaps"]
+#[ignore = "slow: new-seeds"]
 fn one_seed_for_each_mishap_has_no_violation() {
     assert_no_violation(0..Mishap::catalogue().len() as u64);
 }
 
 #[test]
-#[ignore = "slow: mishaps"]
+#[ignore = "slow: new-seeds"]
 fn every_mishap_takes_effect() {
     let (mut campaign, mut unused) = (
         Campaign::new(Version::NEWEST).unwrap(),
@@ -60,14 +60,14 @@ fn every_mishap_takes_effect() {
 }
 
 #[test]
-#[ignore = "slow: mishaps"]
+#[ignore = "slow: new-seeds"]
 fn transports_give_the_same_stages_checks_and_alarms() {
     let differences = compare_transports(Version::NEWEST, (0..100).step_by(4).chain([94])).unwrap();
     assert!(differences.is_empty(), "{}", differences.join("\n"));
 }
 
 #[test]
-#[ignore = "slow: mishaps"]
+#[ignore = "slow: new-seeds"]
 fn ordinary_traffic_stays_within_the_limits_on_actions_and_stopped_neighbours() {
     for row in measure_workload(Version::NEWEST, 0).unwrap() {
         assert!(row.is_within_limit(), "{row}");

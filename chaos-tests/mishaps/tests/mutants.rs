@@ -8,7 +8,7 @@ use portcullis_mishaps::Campaign;
 const SEEDS: [u64; 8] = [16, 99, 327, 370, 375, 566, 1776, 3456];
 
 #[test]
-#[ignore = "slow: mishaps"]
+#[ignore = "slow: new-seeds"]
 fn the_campaign_catches_every_mutant_of_its_invariant() {
     let mut campaign = Campaign::new(Version::NEWEST).unwrap();
     let report = campaign.run(SEEDS).unwrap();

@@ -72,6 +72,7 @@ pub(crate) fn reason(case: &pb::Inspection) -> String {
         return reason;
     }
     let names = Vec::from_iter(headline.not_checked.iter().map(|name| match language() {
+        Language::English if name == "nqr" => "NQR".to_owned(),
         Language::English => name.replace('_', " "),
         _ => crate::checks::check_label(name),
     }));

@@ -329,7 +329,8 @@ impl Decision {
             }
             Event::Approved { action, .. } => (decision.kind, decision.four_eyes) = (action.kind(), true),
             Event::CauseRemoved {
-                cause: Cause::Scan(_), ..
+                cause: Cause::Scan(_) | Cause::Alarm(_),
+                ..
             } => decision.automatic = true,
             Event::CauseRemoved { .. } => (decision.automatic, decision.four_eyes) = (false, true),
             Event::ImageReviewSettled { outcome, .. } => decision.automatic = outcome.is_none(),

@@ -39,7 +39,7 @@ async fn restart_leader(port: &mut TestSeaport) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "slow: mishaps"]
+#[ignore = "slow: outages"]
 async fn a_story_ends_as_in_the_campaign_although_the_leader_is_killed() {
     let root = tempfile::tempdir().unwrap();
     let mut story = RealTimeStory::prepare(0, root.path()).unwrap();

@@ -257,7 +257,8 @@ async fn a_portal_alarm_without_a_number_stops_its_truck_and_a_clean_record_open
     }
 
     // `release_gate` lists the conditions that still block the release of the container.
-    let is_stopped = |case: &Value| case["release_gate"][0]["kind"] == "radiation" && case["conclusion"].is_object();
+    // The stop comes at once, whereas the conclusion waits for the join.
+    let is_stopped = |case: &Value| case["release_gate"][0]["kind"] == "radiation";
     wait_for_case(&port, CONTAINER, is_stopped).await;
     wait_for_alarm(&port, &format!("radiation:{CONTAINER}"), Some("Cs-137")).await;
     for list in ["inspection ls", "alarm ls"] {
@@ -284,7 +285,10 @@ async fn a_portal_alarm_without_a_number_stops_its_truck_and_a_clean_record_open
         .await
         .ok_json();
     // The record replaces the notice, which had no files.
-    let case = wait_for_case(&port, CONTAINER, |case| case["scans"][1]["files"][0].is_object()).await;
+    let case = wait_for_case(&port, CONTAINER, |case| {
+        case["scans"][1]["files"][0].is_object() && case["conclusion"].is_object()
+    })
+    .await;
     assert!(is_stopped(&case), "{}", case["release_gate"]);
     verify_audit_packs(&port).await;
 }

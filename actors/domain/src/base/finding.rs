@@ -153,6 +153,7 @@ finding_codes! {
     156 NumberMentioned "NUMBER_MENTIONED" "The text or path of a record mentions this container number.",
     157 ScanUnassigned "SCAN_UNASSIGNED" "A suspicious or damaged scan without a valid number may be of this container.",
     158 ScanUploaded "SCAN_UPLOADED" "A person uploaded the scan, so no scanner or gateway vouches for it.",
+    159 ReleaseInDoubt "RELEASE_IN_DOUBT" "A report or scan that is not part of this visit casts doubt on its release.",
     // About quadrupole resonance.
     160 NqrUnusable "NQR_UNUSABLE" "A quadrupole resonance (NQR) reading is unusable.",
     161 NqrMetalLoad "NQR_METAL_LOAD" "Metal in the coil lowered its quality factor, so goods may be shielded.",
@@ -262,6 +263,7 @@ impl FindingCode {
             Self::DocumentRefused | Self::SameLoad => Version::V5,
             Self::TraceUncalibrated | Self::CarbonDioxideHigh => Version::V5,
             Self::AlarmNearby => Version::V6,
+            Self::ReleaseInDoubt => Version::V7,
             Self::PortalAlarm | Self::PortalGammaAlarm | Self::DeviceFault | Self::CheckValueUnreadable => Version::V7,
             Self::NumberConflict | Self::AnalystSuspicion | Self::JoinUncertain => Version::V7,
             _ => Version::V1,
@@ -625,6 +627,11 @@ mod tests {
             F::SameLoad,
             // Only the ledger produces this, since version 6.
             F::AlarmNearby,
+            // Only the ledger produces these, since version 7.
+            F::NumberConflict,
+            F::AnalystSuspicion,
+            F::JoinUncertain,
+            F::ReleaseInDoubt,
         ];
         for version in Version::ALL {
             for code in FindingCode::ALL {

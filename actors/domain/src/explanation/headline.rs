@@ -195,7 +195,10 @@ impl Headline {
         if self.not_made.is_empty() {
             return reason;
         }
-        let names = Vec::from_iter(self.not_made.iter().map(|kind| kind.name().replace('_', " ")));
+        let names = Vec::from_iter(self.not_made.iter().map(|kind| match kind.name() {
+            "nqr" => "NQR".to_owned(),
+            name => name.replace('_', " "),
+        }));
         format!("{reason} Not checked: {}.", names.join(", "))
             .trim_start()
             .to_owned()

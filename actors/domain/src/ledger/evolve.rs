@@ -38,6 +38,11 @@ impl Ledger {
         let position = LogPosition { entry, number, at };
         // Candidates are the containers that a scan without a valid container number may show.
         let candidate_check = super::scans::CandidateCheck::for_event(&event);
+        let traffic_change = super::scans::TrafficChange::for_event(self, &event)
+            .filter(|_| self.is_rule_active(Rule::PassesFollowVehicles));
+        if self.is_rule_active(Rule::DoubtsSuspendReleases) {
+            self.track_doubts(&event);
+        }
         let may_add_recovery_checks = matches!(
             event,
             Event::RecoveryStarted { .. }
@@ -53,7 +58,11 @@ impl Ledger {
             events_in!(Movement) => self.evolve_movement(position, &actor, event),
             events_in!(Reconciliation) => self.evolve_reconciliation(position, &actor, event),
             events_in!(Stop) => self.evolve_agency_hold(position, &actor, event),
-            events_in!(Scan) => return self.evolve_scan(position, actor, event),
+            events_in!(Scan) => {
+                let drift_alarms = self.evolve_scan(position, actor, event);
+                self.update_concerns(position, traffic_change);
+                return drift_alarms;
+            }
             events_in!(Scanner) => self.evolve_scanner(position, &actor, event),
             Event::LaneAdvised { inspection, .. }
             | Event::ReferenceResultRecorded { inspection, .. }
@@ -84,6 +93,7 @@ impl Ledger {
         if may_add_recovery_checks && self.is_rule_active(Rule::RecoveryCoversScans) {
             self.add_missing_recovery_checks();
         }
+        self.update_concerns(position, traffic_change);
         if self.is_rule_active(Rule::CandidatesAreStopped) {
             self.check_candidates(candidate_check);
         }

@@ -94,7 +94,7 @@ pub(super) fn is_cleared(ledger: &Ledger, case: &Inspection) -> bool {
             Stage::Seized => other_agency_with_hold(case).is_none(),
             Stage::UnderReview | Stage::Held => mutant!(
                 GateOverlooksDecision,
-                ledger.release_blockers(case) == [crate::screening::gate::Blocker::Decision],
+                matches!(ledger.release_blockers(case)[..], [only] if ["decision", "suspicious_scan"].contains(&only.as_str())),
                 case.is_exercise()
             ),
             _ => false,

@@ -128,6 +128,19 @@ impl Ledger {
         }
     }
 
+    pub(super) fn has_trial_lanes(&self) -> bool {
+        self.is_rule_active(Rule::TrialLanesSatisfyNothing)
+    }
+
+    /// Whether documents from different senders must share an HS heading in every chapter.
+    pub(super) fn compares_headings(&self) -> bool {
+        self.is_rule_active(Rule::DoubtsSuspendReleases)
+    }
+
+    pub(super) fn may_be_next_load(&self, open: &Inspection, new: &PackedManifest) -> bool {
+        self.is_rule_active(Rule::DoubtsSuspendReleases) && self.may_be_next_load_ungated(open, new)
+    }
+
     /// Whether a separate pass through a lane can add `sensor` to the container's scans.
     pub(super) fn can_add_pass_with(&self, case: &Inspection, sensor: Modality) -> bool {
         self.is_rule_active(Rule::AllPassesCount) && self.has_lane_with_sensors(case, &[sensor])

@@ -8,7 +8,8 @@ type Step = fn(&mut Ledger) -> Option<Event>;
 
 /// The steps by priority. The order determines the order of log entries, so changing it needs a new cluster version.
 /// Nothing is queued for a step that the active version does not have.
-const STEPS: [Step; 12] = [
+const STEPS: [Step; 14] = [
+    Ledger::next_pass_abort,
     Ledger::next_agency_hold_event,
     Ledger::next_review_event,
     Ledger::next_permit_cancellation,
@@ -19,7 +20,8 @@ const STEPS: [Step; 12] = [
     Ledger::next_nearby_alarm_event,
     Ledger::next_correction_event,
     Ledger::next_join_event,
-    Ledger::next_candidate_event,
+    Ledger::next_notice_event,
+    Ledger::next_doubt_event,
     Ledger::next_completion_event,
 ];
 

@@ -14,6 +14,7 @@ mod alarms;
 mod announcements;
 mod cases;
 mod casework;
+mod checks;
 mod cluster;
 mod digest_map;
 mod documents;

@@ -176,7 +176,15 @@ impl Ledger {
         });
         let four_eyes_rules = self.policy().map_or(&[][..], |(_, policy)| &policy.two_officers);
         let suspected_tier = Some(inspection.suspicion()).filter(|tier| *tier > Tier::Release);
-        let mut tiers = concluded.into_iter().chain(selected_tier).chain(suspected_tier);
+        let mut open = inspection.scans.iter().filter(|item| item.suspicion > Tier::Release);
+        let notice_tier = open
+            .any(|item| item.scan.is_notice_for_examination())
+            .then_some(Tier::Exam);
+        let mut tiers = concluded
+            .into_iter()
+            .chain(selected_tier)
+            .chain(suspected_tier)
+            .chain(notice_tier);
         tiers.any(|concluded| four_eyes_rules.contains(&FourEyesRule { concluded, ruling }))
     }
 

@@ -4,35 +4,43 @@
 
 mod candidates;
 mod completion;
+mod concerns;
+mod conflicts;
 mod deadlines;
 mod evolve;
 mod health;
 mod inbox;
 mod joining;
 mod lanes;
-mod nearby_alarms;
+mod live_passes;
+mod notices;
 mod plates;
 mod registry;
 mod shared_sensors;
-mod traffic;
+mod suspensions;
+pub(super) mod traffic;
 mod trailers;
 mod uploads;
+mod vehicles;
 mod visits;
+mod weighings;
 
 use std::sync::Arc;
 
 pub(super) use self::candidates::CandidateCheck;
+pub(super) use self::concerns::TrafficChange;
 pub use self::health::ScannerState;
 pub use self::inbox::RecordTask;
+pub(super) use self::notices::build_notice;
 pub(super) use self::registry::Registry;
 pub use self::registry::{Downtime, Scanner};
+pub(super) use self::suspensions::DoubtChange;
 pub(super) use self::visits::DOCUMENT_TIMEOUT_MS;
 pub use self::visits::ScanTarget;
 use super::validation::{invalid_field, refuse};
 use super::{Decision, Ledger};
-use crate::base::codec::to_bytes;
-use crate::base::finding::{Finding, FindingCode};
-use crate::base::id::{DeviceId, Digest, InspectionNo, LaneId, PassNo, Principal};
+
+use crate::base::id::{DeviceId, Digest, InspectionNo, PassNo, Principal};
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::cluster::alarm::AlarmKey;
 use crate::freight::equipment::EquipmentId;
@@ -46,10 +54,10 @@ use crate::screening::policy::Tier;
 use crate::screening::scans::{FIRST_SCAN_PASS, ScanResult, judge_scan};
 use crate::screening::visit::Closure;
 use crate::sensing::evidence::Evidence;
-use crate::sensing::scan::{Analysis, FILES_MAX, FINDINGS_MAX, ImageSetup, NAMES_MAX, Origin, PassTiming, Scan};
+use crate::sensing::scan::{Analysis, FILES_MAX, FINDINGS_MAX, NAMES_MAX, PassTiming, Scan};
 
 /// The maximum number of scans per visit.
-const SCANS_MAX: usize = 32;
+pub(super) const SCANS_MAX: usize = 32;
 /// Scans may grow an inspection's evidence to this many items. The remaining capacity is reserved for the manifest and
 /// lane passes.
 const EVIDENCE_MAX: usize = 160;
@@ -163,7 +171,7 @@ impl Ledger {
     /// the new revision names another container.
     fn merge_revisions(&self, mut scan: Arc<Scan>) -> Arc<Scan> {
         let id = scan.id;
-        let is_alarm = |finding: &Finding| finding.code == FindingCode::RecognitionAlarm;
+
         for earlier in self
             .inspections_with_scan(id)
             .filter_map(|no| self.cases.get(no)?.scan(id))
@@ -172,11 +180,11 @@ impl Ledger {
             if scan.has_same_image_as(earlier) {
                 scan.captured_at = scan.captured_at.min(earlier.captured_at);
             }
-            if !scan.findings.iter().any(is_alarm)
-                && let Some(alarm) = earlier.findings.iter().find(|finding| is_alarm(finding))
-            {
-                scan.findings.insert(0, alarm.clone());
-                scan.findings.truncate(FINDINGS_MAX);
+            for alarm in earlier.findings.iter().filter(|finding| finding.code.is_vendor_alarm()) {
+                if !scan.has_finding(alarm.code) {
+                    scan.findings.insert(0, alarm.clone());
+                    scan.findings.truncate(FINDINGS_MAX);
+                }
             }
         }
         scan
@@ -246,45 +254,6 @@ impl Ledger {
         (has_result(case) || is_undeclared) && can_store_repeat_pass(case)
     }
 
-    /// Records a lane's repeat pass as a scan, even if the container's exit has since been reported. `evidence` is
-    /// empty if the pass was aborted.
-    pub(super) fn record_repeat_pass(
-        &self,
-        lane: LaneId,
-        no: InspectionNo,
-        evidence: &[Evidence],
-    ) -> Result<Decision, Refusal> {
-        let (equipment, manifest) = match self.require_inspection(no) {
-            Ok(case) => (&case.equipment, case.manifest_digest()),
-            Err(refusal) => (self.container_of_ended_visit(no).ok_or(refusal)?, Digest([0; 32])),
-        };
-        let id = Digest::of(&to_bytes(&(no, self.command_no)));
-        let aborted_finding = Finding::typed(FindingCode::DeviceLost, "lane", detail!("scan-pass-aborted", lane));
-        let scan = Scan {
-            id,
-            revision: id,
-            origin: Origin::Lane(lane),
-            clues: Default::default(),
-            limited_to: self.lane(lane).map(|lane| lane.spec.terminal.clone()),
-            captured_at: evidence.iter().map(|item| item.captured_at).max().unwrap_or(self.now),
-            named: equipment.clone(),
-            position: 0,
-            containers: 1,
-            setup: ImageSetup::default(),
-            fingerprint: None,
-            files: Vec::new(),
-            record: None,
-            names: Vec::new(),
-            findings: Vec::from_iter(evidence.is_empty().then_some(aborted_finding)),
-        };
-        let analysis = Analysis {
-            evidence: evidence.to_vec(),
-            manifest,
-        };
-        let scan = self.legacy_repeat_pass(&scan).unwrap_or(scan);
-        self.scan_event(no, equipment.clone(), Arc::new(scan), analysis, None)
-    }
-
     /// Returns the pass number to use when replaying the decision for a scan event.
     pub(super) fn scan_pass_of(&self, no: InspectionNo) -> PassNo {
         self.cases.get(no).map_or(FIRST_SCAN_PASS, |case| case.next_scan_pass())
@@ -292,6 +261,18 @@ impl Ledger {
 
     /// Evaluates a scan and builds the event that records it with its verdict.
     pub(super) fn scan_event(
+        &self,
+        no: InspectionNo,
+        equipment: EquipmentId,
+        scan: Arc<Scan>,
+        analysis: Analysis,
+        copy_of: Option<InspectionNo>,
+    ) -> Result<Decision, Refusal> {
+        self.marked_scan_event(no, equipment, self.with_trial_mark(no, scan), analysis, copy_of)
+    }
+
+    /// Like [`Self::scan_event`], but trusts the scan's trial mark, because a log excerpt lacks the lanes' modes.
+    pub(super) fn marked_scan_event(
         &self,
         inspection: InspectionNo,
         equipment: EquipmentId,
@@ -336,10 +317,14 @@ impl Ledger {
             findings: &[],
         };
         let verdict = judge_scan(policy, &scan, &fusion_input, copy_of.is_some());
+        let verdict = self.with_scan_gaps(verdict, &scan, &analysis.evidence);
         let suspicion = self.scan_suspicion(case.map(Arc::as_ref), &scan, &analysis, &verdict);
+        let suspicion = suspicion.min(Self::suspicion_limit(case.map(Arc::as_ref), &scan, &analysis, &verdict));
         let needs_no_officer = suspicion == Tier::Release && self.can_skip_review(policy, &scan, &analysis);
         let stage = case.map(|case| {
-            if needs_no_officer {
+            if case.meets_unread_value(&scan, &analysis.evidence) {
+                stage_after_scan(case, suspicion.max(Tier::Review))
+            } else if needs_no_officer {
                 case.stage
             } else {
                 stage_after_scan(case, suspicion)
@@ -372,6 +357,10 @@ impl Ledger {
     fn scan_suspicion(&self, case: Option<&Inspection>, scan: &Scan, analysis: &Analysis, verdict: &Verdict) -> Tier {
         if let Some(suspicion) = self.legacy_scan_suspicion(case, scan, verdict) {
             return suspicion;
+        }
+        // A notice may be withdrawn, so it holds nothing for an examination. Its verdict still recommends one.
+        if let Some(case) = case.filter(|_| scan.is_notice()) {
+            return self.legacy_notice_suspicion(case, verdict).unwrap_or(Tier::Review);
         }
         let suspicion = match case.and_then(|case| Some((case, case.scan(scan.id)?))) {
             Some((case, existing)) if self.is_trailer_reanalysis(case, existing, scan, analysis) => verdict.tier,
@@ -411,38 +400,11 @@ impl Ledger {
             return Ok(Decision { event, response });
         };
         // A notice is a placeholder scan that blocks a container, for example because a radiation portal alarmed at
-        // about the time it passed. It cannot be detached: only a release by officers clears such an alarm.
+        // about the time it passed. It cannot be detached: the original record must be assigned instead.
         let Some(scan) = case.scan(id).filter(|item| !item.detached && !item.scan.is_notice()) else {
             return Decision::no_change(Answer::Done);
         };
-        // If the record was rewritten with a different image, the suspicious original has not moved to another visit.
-        // This visit must then stay open, so that an officer reviews the original.
-        let mut others = self
-            .scans
-            .slots_of(id)
-            .filter(|(_, slot)| slot.inspection != inspection);
-        let leaves_no_suspicion = scan.suspicion == Tier::Release
-            || others.any(|(_, slot)| slot.tier >= scan.suspicion || slot.matches_scan(&scan.scan));
-        // The visit must also stay open if an analyst gave an adverse verdict on an image, unless another visit has
-        // inherited the review.
-        let is_reviewed_elsewhere = |image: Digest| {
-            let mut others = self.inspections_with_scan(id).filter(|other| *other != inspection);
-            others.any(|other| {
-                self.cases
-                    .get(other)
-                    .is_some_and(|other| other.image_reviews.iter().any(|item| item.task.image == image))
-            })
-        };
-        let leaves_no_suspicion = leaves_no_suspicion
-            && case
-                .image_reviews
-                .iter()
-                .all(|item| !item.is_adverse() || is_reviewed_elsewhere(item.task.image));
-        if leaves_no_suspicion
-            && case.scans.len() == 1
-            && self.is_scan_only_visit(case)
-            && !self.has_record_in_inbox(inspection)
-        {
+        if self.is_emptied(case, id) && self.is_scan_only_visit(case) && !self.has_record_in_inbox(inspection) {
             return Decision::event(self.close_unannounced_event(case, Closure::Identified));
         }
         let stage = stage_after_scan(
@@ -500,6 +462,7 @@ impl Ledger {
         let is_available = |sensor: &_| {
             self.scanners()
                 .filter(is_at_relevant_terminal)
+                .filter(|item| item.lane().is_none_or(|lane| !self.is_trial_lane(lane)))
                 .any(|item| item.provides(sensor))
                 || self.can_add_pass_with(case, *sensor)
         };

@@ -174,6 +174,12 @@ impl Canonical for Ledger {
             self.scans.put_installations(out);
             self.cases.put_lane_work(out);
         }
+        if self.is_rule_active(Rule::ReleasesListChecks) {
+            self.missed_checks.put(out);
+        }
+        if self.is_rule_active(Rule::PassesFollowVehicles) {
+            self.scans.traffic.put_vehicles(out);
+        }
     }
 
     fn take(reader: &mut Reader<'_>) -> Result<Self, CodecError> {
@@ -251,6 +257,7 @@ impl Canonical for Ledger {
             recovery: None,
             image_reviews: ImageReviewState::default(),
             unlogged_release_changes: imbl::OrdSet::new(),
+            missed_checks: OrdMap::new(),
         };
         if version.is_some() != (ledger.version > Version::V1.number()) {
             let detail = format!("a snapshot of version {} does not have this format", ledger.version);
@@ -360,6 +367,12 @@ impl Canonical for Ledger {
         if ledger.is_rule_active(Rule::ScannersBelongToLanes) {
             ledger.scans.take_installations(reader)?;
             ledger.cases.take_lane_work(reader)?;
+        }
+        if ledger.is_rule_active(Rule::ReleasesListChecks) {
+            ledger.missed_checks = Canonical::take(reader)?;
+        }
+        if ledger.is_rule_active(Rule::PassesFollowVehicles) {
+            ledger.scans.traffic.take_vehicles(reader)?;
         }
         ledger.agency_holds.rebuild_bill_index();
         ledger.restore_pinned_responses();

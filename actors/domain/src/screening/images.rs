@@ -147,6 +147,9 @@ impl Inspection {
     /// container, matters only if the container is selected afterwards, because its image then serves as the required
     /// scan.
     pub(crate) fn release_depends_on(&self, review: &ImageReview) -> bool {
+        if self.is_trial_image(review.task.source) {
+            return false;
+        }
         let is_selected = || {
             self.targeting
                 .selection

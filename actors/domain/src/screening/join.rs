@@ -3,15 +3,80 @@
 //! The result depends only on the records and sightings, not on when they arrived. Any record may be lost, and a device
 //! may report one vehicle twice, so a record is assigned to a vehicle only if no other assignment is possible.
 
+mod mass;
+mod order;
+
+pub(crate) use self::mass::{ExpectedMass, overloaded_vehicles};
+pub(crate) use self::order::{QUEUE_WAIT_MS, displaced_owners};
 use crate::base::id::{DeviceId, Digest, InspectionNo, Timestamp};
+use crate::sensing::scan::TimeSpan;
 
 /// Two trucks are assumed not to pass one device within this time.
-const HEADWAY_MIN_MS: u64 = 4_000;
+pub(crate) const HEADWAY_MIN_MS: u64 = 4_000;
+
+/// Two weighings that differ by more than this are of different vehicles.
+const REWEIGHING_TOLERANCE_KG: u32 = 500;
+
+/// The lane times between which a vehicle was at a device.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Interval {
+    pub(crate) from: Timestamp,
+    pub(crate) until: Timestamp,
+}
+
+impl Interval {
+    pub(crate) fn around(at: Timestamp, span: TimeSpan) -> Self {
+        mutant!(IntervalIsInstant, return Self::instant(at));
+        Self {
+            from: Timestamp(at.0.saturating_sub(span.before_ms.into())),
+            until: at.plus_millis(span.after_ms.into()),
+        }
+    }
+
+    pub(crate) fn instant(at: Timestamp) -> Self {
+        Self { from: at, until: at }
+    }
+
+    /// Returns the time between two intervals, or 0 if they overlap.
+    pub(crate) fn gap_ms(self, other: Self) -> u64 {
+        self.from
+            .millis_since(other.until)
+            .max(other.from.millis_since(self.until))
+    }
+}
+
+/// A device's record that has no container number.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Observation {
+    pub(crate) at: Timestamp,
+    pub(crate) during: Interval,
+    pub(crate) payload_kg: Option<u32>,
+}
+
+impl Observation {
+    /// Whether this record may be of the same vehicle as the device's previous one.
+    fn may_repeat(&self, previous: &Self, duplicate_window_ms: u64) -> bool {
+        match self.payload_kg.zip(previous.payload_kg) {
+            // Reversing for a second weighing takes longer than triggering a device twice.
+            Some((own, other)) => {
+                own.abs_diff(other) <= REWEIGHING_TOLERANCE_KG
+                    && self.during.gap_ms(previous.during) < 2 * duplicate_window_ms
+            }
+            None => self.at.millis_since(previous.at) < duplicate_window_ms,
+        }
+    }
+
+    /// Whether both records state the same coarse time, so that either may be the earlier one.
+    fn has_unknown_order(&self, other: &Self) -> bool {
+        self.at == other.at && (self.during.from < self.during.until || self.payload_kg != other.payload_kg)
+    }
+}
 
 /// An observation of a container on a lane, from a scanner record or a live pass.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Sighting<'a> {
     pub(crate) at: Timestamp,
+    pub(crate) during: Interval,
     pub(crate) visit: InspectionNo,
     /// The scanner and the id of its record; none for a live pass.
     pub(crate) record: Option<(&'a DeviceId, Digest)>,
@@ -45,13 +110,13 @@ pub(crate) struct Tolerance {
 #[derive(Debug, Clone, Copy)]
 struct Candidates {
     record: usize,
-    at: Timestamp,
+    observation: Observation,
     first: usize,
     last: usize,
 }
 
 impl Sighting<'_> {
-    fn scanner(&self) -> Option<&DeviceId> {
+    pub(crate) fn scanner(&self) -> Option<&DeviceId> {
         self.record.map(|(scanner, _)| scanner)
     }
 }
@@ -61,8 +126,45 @@ impl Vehicle<'_> {
         self.0.last().map_or(Timestamp::ZERO, |sighting| sighting.at)
     }
 
-    fn is_near(&self, at: Timestamp, window_ms: u64) -> bool {
-        self.0.iter().any(|sighting| sighting.at.0.abs_diff(at.0) <= window_ms)
+    pub(crate) fn first_seen(&self) -> Timestamp {
+        self.0.first().map_or(Timestamp::ZERO, |sighting| sighting.at)
+    }
+
+    /// Returns the time between `during` and the nearest sighting.
+    pub(crate) fn gap_ms(&self, during: Interval) -> u64 {
+        self.0
+            .iter()
+            .map(|sighting| sighting.during.gap_ms(during))
+            .min()
+            .unwrap_or(u64::MAX)
+    }
+
+    pub(crate) fn is_near(&self, during: Interval, window_ms: u64) -> bool {
+        self.gap_ms(during) <= window_ms
+    }
+
+    pub(crate) fn has_record(&self, id: Digest) -> bool {
+        self.0
+            .iter()
+            .any(|sighting| sighting.record.is_some_and(|(_, own)| own == id))
+    }
+
+    /// Whether the devices disagree about which of two vehicles passed first, as after a step of one's clock.
+    pub(crate) fn is_swapped_with(&self, other: &Self) -> bool {
+        let precedes = |first: &Self, second: &Self| {
+            first.0.iter().any(|one| {
+                second
+                    .0
+                    .iter()
+                    .any(|item| item.scanner() == one.scanner() && one.during.until < item.during.from)
+            })
+        };
+        !std::ptr::eq(self, other) && precedes(self, other) && precedes(other, self)
+    }
+
+    /// `None` stands for the lane's live devices.
+    pub(crate) fn was_seen_by(&self, scanner: Option<&DeviceId>) -> bool {
+        self.0.iter().any(|sighting| sighting.scanner() == scanner)
     }
 }
 
@@ -86,6 +188,50 @@ pub(crate) fn group_into_vehicles(mut sightings: Vec<Sighting<'_>>, window_ms: u
     vehicles
 }
 
+/// Merges the vehicles that no device saw both of, if `is_link` accepts a sighting of each. The closest pair merges
+/// first.
+pub(crate) fn merge_vehicles<'a>(
+    vehicles: &mut Vec<Vehicle<'a>>,
+    is_link: impl Fn(&Sighting<'a>, &Sighting<'a>) -> bool,
+) {
+    let share_device =
+        |one: &Vehicle<'_>, other: &Vehicle<'_>| one.0.iter().any(|item| other.was_seen_by(item.scanner()));
+    let mut links = Vec::new();
+    for (later, second) in vehicles.iter().enumerate() {
+        for (earlier, first) in vehicles[..later]
+            .iter()
+            .enumerate()
+            .filter(|(_, first)| !share_device(first, second))
+        {
+            let pairs = first
+                .0
+                .iter()
+                .flat_map(|one| second.0.iter().map(move |other| (one, other)));
+            let linked = pairs.filter(|(one, other)| is_link(one, other) || is_link(other, one));
+            let gap_ms = linked.map(|(one, other)| one.during.gap_ms(other.during)).min();
+            links.extend(gap_ms.map(|gap_ms| (gap_ms, earlier, later)));
+        }
+    }
+    links.sort_unstable();
+    let mut merged_into = Vec::from_iter(0..vehicles.len());
+    for (_, one, other) in links {
+        let (kept, absorbed) = (
+            merged_into[one].min(merged_into[other]),
+            merged_into[one].max(merged_into[other]),
+        );
+        if !share_device(&vehicles[kept], &vehicles[absorbed]) {
+            let sightings = std::mem::take(&mut vehicles[absorbed].0);
+            vehicles[kept].0.extend(sightings);
+            vehicles[kept].0.sort_by_key(|sighting| (sighting.at, sighting.visit));
+            merged_into
+                .iter_mut()
+                .filter(|target| **target == absorbed)
+                .for_each(|target| *target = kept);
+        }
+    }
+    vehicles.retain(|vehicle| !vehicle.0.is_empty());
+}
+
 /// Returns the failed camera reads that must show a vehicle missing from `vehicles`.
 ///
 /// A failed read is explained, and so left out, if it duplicates another read by the same camera, or if a known vehicle
@@ -103,7 +249,7 @@ pub(crate) fn unexplained_reads<'a>(
             continue;
         }
         let is_unread =
-            |vehicle: &Vehicle<'_>| vehicle.is_near(read.at, window_ms) && !vehicle.0.iter().any(is_same_camera);
+            |vehicle: &Vehicle<'_>| vehicle.is_near(read.during, window_ms) && !vehicle.0.iter().any(is_same_camera);
         match vehicles.iter().position(is_unread) {
             Some(index) => vehicles[index].0.push(read),
             None => {
@@ -121,33 +267,33 @@ pub(crate) fn unexplained_reads<'a>(
 /// the match is `Unknown`. A different plate proves nothing: cameras misread plates, and tractor and trailer have
 /// different ones.
 pub(crate) fn match_by_plate(
-    at: Timestamp,
+    during: Interval,
     vehicles: &[Vehicle<'_>],
     has_plate: impl Fn(&Sighting<'_>) -> bool,
     window_ms: u64,
 ) -> Option<VehicleMatch> {
     let matching = Vec::from_iter((0..vehicles.len()).filter(|index| vehicles[*index].0.iter().any(&has_plate)));
     match matching[..] {
-        [only] if vehicles[only].is_near(at, 2 * window_ms) => Some(VehicleMatch::Certain(only)),
+        [only] if vehicles[only].is_near(during, 2 * window_ms) => Some(VehicleMatch::Certain(only)),
         [_] => Some(VehicleMatch::Unknown),
         _ => None,
     }
 }
 
-/// Matches each record to a vehicle. `records` has the capture times of one device, in ascending order.
+/// Matches each record to a vehicle. `records` are those of one device, in order of time.
 pub(crate) fn match_by_time(
-    records: &[Timestamp],
+    records: &[Observation],
     vehicles: &[Vehicle<'_>],
     tolerance: Tolerance,
 ) -> Vec<VehicleMatch> {
-    let candidates = Vec::from_iter(records.iter().enumerate().filter_map(|(record, &at)| {
-        let is_near = |vehicle: &Vehicle<'_>| vehicle.is_near(at, tolerance.window_ms);
+    let candidates = Vec::from_iter(records.iter().enumerate().filter_map(|(record, &observation)| {
+        let is_near = |vehicle: &Vehicle<'_>| vehicle.is_near(observation.during, tolerance.window_ms);
         let first = vehicles.iter().position(is_near)?;
         // Production builds use the last argument of `mutant!`. The one before it is a bug for mutation tests.
         let last = mutant!(JoinTakesFirstCandidate, first, vehicles.iter().rposition(is_near)?);
         Some(Candidates {
             record,
-            at,
+            observation,
             first,
             last,
         })
@@ -170,11 +316,22 @@ pub(crate) fn match_by_time(
 }
 
 /// Removes the candidates that would require vehicles to overtake each other. Returns `None` if the records need more
-/// vehicles than there are.
+/// vehicles than there are, or if their own order is unknown.
 fn narrow_by_order(group: &[Candidates], duplicate_window_ms: u64) -> Option<Vec<Candidates>> {
+    if group
+        .windows(2)
+        .any(|pair| pair[0].observation.has_unknown_order(&pair[1].observation))
+    {
+        return None;
+    }
     // 0 if a record may duplicate the previous record, and 1 if it must belong to a later vehicle.
-    let min_vehicle_gap =
-        |later: usize| usize::from(group[later].at.millis_since(group[later - 1].at) >= duplicate_window_ms);
+    let min_vehicle_gap = |later: usize| {
+        usize::from(
+            !group[later]
+                .observation
+                .may_repeat(&group[later - 1].observation, duplicate_window_ms),
+        )
+    };
     let mut narrowed = group.to_vec();
     for later in 1..group.len() {
         let earliest = narrowed[later - 1].first + min_vehicle_gap(later);
@@ -195,8 +352,18 @@ mod tests {
     use super::VehicleMatch::{Certain, Contested, Unknown};
     use super::*;
 
-    fn sighting(second: u64, visit: u64) -> Sighting<'static> {
+    pub(super) fn observation(second: u64) -> Observation {
+        let at = Timestamp(second * 1000);
+        Observation {
+            at,
+            during: Interval::instant(at),
+            payload_kg: None,
+        }
+    }
+
+    pub(super) fn sighting(second: u64, visit: u64) -> Sighting<'static> {
         Sighting {
+            during: observation(second).during,
             at: Timestamp(second * 1000),
             visit: InspectionNo(visit),
             record: None,
@@ -206,7 +373,7 @@ mod tests {
     fn match_records(trucks_s: &[u64], records_s: &[u64]) -> Vec<VehicleMatch> {
         let (window_ms, duplicate_window_ms) = (30_000, 20_000);
         let trucks = group_into_vehicles(trucks_s.iter().map(|at| sighting(*at, *at)).collect(), window_ms);
-        let records = Vec::from_iter(records_s.iter().map(|at| Timestamp(at * 1000)));
+        let records = Vec::from_iter(records_s.iter().copied().map(observation));
         match_by_time(
             &records,
             &trucks,

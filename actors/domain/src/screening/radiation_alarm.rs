@@ -6,7 +6,9 @@ use crate::base::detail::{Detail, Value};
 use crate::base::finding::{Finding, FindingCode};
 use crate::screening::fusion::Reason;
 use crate::screening::inspection::Inspection;
-use crate::sensing::evidence::{Modality, ThreatFamily};
+use crate::screening::scans::RecordedScan;
+use crate::sensing::evidence::{Evidence, Modality, ThreatFamily};
+use crate::sensing::scan::Scan;
 
 /// A detection by the radiation portal.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -19,7 +21,7 @@ pub struct RadiationAlarm {
 
 impl Inspection {
     /// Returns an alarm if the portal detected neutrons, unexplained gamma rays, or gamma rays with a nuclear score
-    /// above its threshold.
+    /// above its threshold, or if it raised its own alarm and the declared goods do not explain that.
     pub fn radiation_alarm(&self) -> Option<RadiationAlarm> {
         if self.conclusion.is_none() && self.scans.is_empty() {
             return None;
@@ -30,7 +32,7 @@ impl Inspection {
             .chain(
                 self.scans
                     .iter()
-                    .filter(|item| !item.detached)
+                    .filter(|item| !item.detached && !self.is_advisory_scan(item))
                     .map(|item| &item.verdict),
             )
             .flat_map(|item| &item.reasons);
@@ -48,23 +50,68 @@ impl Inspection {
         let notices = self.scans.iter().filter(|item| item.scan.is_notice());
         let findings = findings.chain(notices.flat_map(|item| &item.scan.findings));
         let has_finding = |code| findings.clone().any(|finding| finding.code == code);
-        let is_nuclear = |reason: &Reason| {
-            matches!(
-                reason,
-                Reason::Score {
-                    family: ThreatFamily::Nuclear,
-                    ..
-                }
-            )
-        };
-        let neutrons = has_finding(FindingCode::NeutronAlarm);
+        let is_burst = |item: &RecordedScan| !item.detached && item.scan.has_finding(FindingCode::NeutronAlarm);
+        let neutrons = has_finding(FindingCode::NeutronAlarm) || self.scans.iter().any(is_burst);
         let gamma = has_finding(FindingCode::GammaUnexplained)
             || has_finding(FindingCode::GammaAlarm) && reasons.any(is_nuclear);
-        (neutrons || gamma).then(|| RadiationAlarm {
+        let mut attached = self.scans.iter().filter(|item| !item.detached);
+        let is_portal_alarm = attached.any(|item| portal_alarm(&item.scan, || self.scan_evidence(item)).is_some())
+            || self.evidence.iter().any(|item| {
+                super::live_pass::streamed_portal_alarm(&item.evidence).is_some() && !is_detached(item.pass)
+            });
+        (neutrons || gamma || is_portal_alarm).then(|| RadiationAlarm {
             nuclides: parse_nuclides(findings),
             neutrons,
         })
     }
+
+    /// Returns the findings that give a notice of this scan the same radiation alarm, or none if it has no alarm.
+    pub(crate) fn radiation_findings(&self, recorded: &RecordedScan) -> Vec<Finding> {
+        let evidence = self.scan_evidence(recorded);
+        let findings = portal_findings(&evidence).chain(&recorded.scan.findings);
+        let first = |code| findings.clone().find(|finding| finding.code == code).cloned();
+        let scored = first(FindingCode::GammaAlarm).filter(|_| recorded.verdict.reasons.iter().any(is_nuclear));
+        let scored = scored.map(|finding| Finding {
+            code: FindingCode::GammaUnexplained,
+            ..finding
+        });
+        let mut alarms = Vec::from_iter(first(FindingCode::NeutronAlarm));
+        alarms.extend(first(FindingCode::GammaUnexplained).or(scored));
+        alarms.extend(portal_alarm(&recorded.scan, || evidence.clone()).cloned());
+        if !alarms.is_empty() {
+            alarms.extend(first(FindingCode::NuclideFound));
+        }
+        alarms
+    }
+}
+
+fn is_nuclear(reason: &Reason) -> bool {
+    matches!(
+        reason,
+        Reason::Score {
+            family: ThreatFamily::Nuclear,
+            ..
+        }
+    )
+}
+
+fn portal_findings<'a>(evidence: &'a [&'a Evidence]) -> impl Iterator<Item = &'a Finding> + Clone {
+    let portals = evidence.iter().filter(|item| item.modality == Modality::Radiation);
+    portals.flat_map(|item| &item.findings).map(|entry| &entry.finding)
+}
+
+/// Returns the portal's own alarm, unless it is for gamma rays that the declared goods explain.
+pub(super) fn portal_alarm<'a>(scan: &Scan, evidence: impl FnOnce() -> Vec<&'a Evidence>) -> Option<&Finding> {
+    let own = |code| scan.findings.iter().find(|finding| finding.code == code);
+    let is_explained = || {
+        let evidence = evidence();
+        let has_finding = |code| portal_findings(&evidence).any(|finding| finding.code == code);
+        has_finding(FindingCode::NaturalExplained)
+            && !has_finding(FindingCode::GammaUnexplained)
+            && !scan.has_finding(FindingCode::DeviceFault)
+            && !scan.is_damaged()
+    };
+    own(FindingCode::PortalAlarm).or_else(|| own(FindingCode::PortalGammaAlarm).filter(|_| !is_explained()))
 }
 
 /// Returns the nuclides that the findings identify, deduplicated and hyphenated.

@@ -13,6 +13,7 @@ use crate::screening::gate::Blocker;
 use crate::screening::image_review::ImageVerdict;
 use crate::screening::inspection::{Inspection, Ruling, Stage};
 use crate::screening::policy::{Policy, Tier};
+use crate::screening::radiation_alarm::portal_alarm;
 use crate::sensing::evidence::{DetectionCapability, Evidence, Modality};
 use crate::sensing::scan::Scan;
 
@@ -28,7 +29,8 @@ const MAX_EXPORT_SCAN_LEAD_MS: u64 = 6 * 3600 * 1000;
 /// odds).
 const SCORE_NOISE: i32 = 3_000;
 /// These findings need an officer under every policy.
-pub(super) const ALWAYS_SUSPICIOUS: [FindingCode; 5] = [
+pub(super) const ALWAYS_SUSPICIOUS: [FindingCode; 6] = [
+    FindingCode::PortalAlarm,
     FindingCode::ScanUnassigned,
     FindingCode::AlarmNearby,
     FindingCode::RecognitionAlarm,
@@ -116,6 +118,8 @@ pub enum ScanFlaw {
     Candidate,
     /// The record is only partly readable.
     Damaged,
+    /// The scan was made on a trial lane.
+    Trial,
 }
 
 impl ScanFlaw {
@@ -132,6 +136,7 @@ impl ScanFlaw {
             Self::Nearby => "nearby",
             Self::Candidate => "candidate",
             Self::Damaged => "damaged",
+            Self::Trial => "trial",
         }
     }
 
@@ -152,6 +157,7 @@ impl ScanFlaw {
             Self::Nearby => detail!("scan-flaw-nearby"),
             Self::Candidate => detail!("scan-flaw-candidate"),
             Self::Damaged => detail!("scan-flaw-damaged"),
+            Self::Trial => detail!("scan-flaw-trial"),
         }
     }
 }
@@ -177,8 +183,22 @@ pub(crate) fn judge_scan(policy: &Policy, scan: &Scan, case: &FusionCase<'_>, is
         Reason::Found { code, .. } => codes.contains(code),
         _ => true,
     });
+    let portal_alarm = portal_alarm(scan, || case.evidence.to_vec()).map(|finding| finding.code);
+    let portal_alarm = portal_alarm.or_else(|| {
+        case.evidence
+            .iter()
+            .find_map(|item| super::live_pass::streamed_portal_alarm(item))
+    });
     for code in codes {
-        let min_tier = ALWAYS_SUSPICIOUS.contains(&code).then_some(Tier::Review);
+        let min_tier = match code {
+            FindingCode::ScanUnassigned | FindingCode::AlarmNearby if scan.is_notice_for_examination() => {
+                Some(Tier::Exam)
+            }
+            _ if portal_alarm == Some(code) => policy
+                .tier_for_finding(FindingCode::RecognitionAlarm)
+                .max(Some(Tier::Review)),
+            _ => ALWAYS_SUSPICIOUS.contains(&code).then_some(Tier::Review),
+        };
         let tier = policy.tier_for_finding(code).max(min_tier);
         verdict.reasons.extend(tier.map(|tier| Reason::Found { code, tier }));
     }
@@ -277,12 +297,11 @@ impl Inspection {
         self.scans.iter().find(|recorded| recorded.scan.id == id)
     }
 
-    /// Returns whether this container was stopped by an alarm from the `unidentified` inspection.
+    /// Returns whether this container was stopped by a record of the `unidentified` inspection.
     pub fn has_nearby_alarm_of(&self, unidentified: &Self) -> bool {
-        let mut nearby = self
-            .scans
-            .iter()
-            .filter(|recorded| recorded.scan.has_finding(FindingCode::AlarmNearby));
+        let mut nearby = self.scans.iter().filter(|recorded| {
+            recorded.scan.has_finding(FindingCode::AlarmNearby) || recorded.scan.is_notice_by_time()
+        });
         nearby.any(|recorded| unidentified.scan(recorded.scan.revision).is_some())
     }
 
@@ -334,7 +353,9 @@ impl Inspection {
                         ..
                     },
                 ) => family == new_family && *new_score <= score.saturating_add(SCORE_NOISE),
-                (Reason::Found { code, .. }, _) => old == new && !ALWAYS_SUSPICIOUS.contains(code),
+                (Reason::Found { code, .. }, _) => {
+                    old == new && !ALWAYS_SUSPICIOUS.contains(code) && !code.is_vendor_alarm()
+                }
                 _ => false,
             })
         };
@@ -398,7 +419,12 @@ impl Inspection {
                 .map(|file| file.size)
         };
         let is_exact_copy = |other: &'a RecordedScan| {
-            other.scan.fingerprint == recorded.scan.fingerprint && file_sizes(other).eq(file_sizes(recorded))
+            // A live pass has no files.
+            let is_live = [other, recorded]
+                .iter()
+                .any(|item| item.scan.origin.scanner().is_none());
+            other.scan.fingerprint == recorded.scan.fingerprint
+                && (is_live || file_sizes(other).eq(file_sizes(recorded)))
         };
         let similar = self
             .scans
@@ -436,6 +462,11 @@ impl Inspection {
             (recorded.detached, ScanFlaw::Detached),
             (recorded.scan.is_candidate_notice(), ScanFlaw::Candidate),
             (recorded.scan.is_notice(), ScanFlaw::Nearby),
+            (
+                recorded.scan.has_finding(FindingCode::JoinUncertain),
+                ScanFlaw::Candidate,
+            ),
+            (recorded.scan.clues.trial, ScanFlaw::Trial),
             (recorded.copy_of.is_some(), ScanFlaw::Copy),
             (
                 self.scan_evidence(recorded).is_empty() || recorded.scan.lacks_view(),
@@ -600,6 +631,7 @@ impl Inspection {
             .scans
             .iter()
             .filter(|recorded| !recorded.detached)
+            .filter(|recorded| !self.is_advisory_scan(recorded))
             .max_by_key(rank)?;
         let Some(conclusion) = &self.conclusion else {
             // A clean scan is irrelevant while the container still has to pass through a lane.
@@ -652,7 +684,7 @@ impl Inspection {
             .map(
                 |conclusion| match only_awaited_analyst && conclusion.verdict.is_held_only_by_gate() {
                     true => Tier::Release,
-                    false => conclusion.verdict.tier,
+                    false => self.tier_without_lifted_hold(&conclusion.verdict),
                 },
             );
         scan_tier

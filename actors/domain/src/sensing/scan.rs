@@ -3,6 +3,7 @@
 mod legacy;
 
 use crate::base::codec::{Canonical, CodecError, Reader, canonical, put_tagged, take_tagged};
+use crate::base::detail::Value;
 use crate::base::finding::{Finding, FindingCode};
 use crate::base::id::{DeviceId, Digest, LaneId, TerminalId, Timestamp};
 use crate::base::version::Version;
@@ -270,8 +271,10 @@ pub struct VehicleClues {
     pub span: TimeSpan,
     /// The weighed mass of its containers and their goods, without tractor and chassis.
     pub payload_kg: Option<u32>,
+    /// Whether the vehicle was on a trial lane. Set by the ledger.
+    pub trial: bool,
 }
-canonical!(struct VehicleClues { span, payload_kg });
+canonical!(struct VehicleClues { span, payload_kg, trial });
 
 /// A scan record for one of the containers that it covers.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -409,10 +412,23 @@ impl Scan {
         self.has_finding(FindingCode::AlarmNearby) || self.is_candidate_notice()
     }
 
-    /// Returns whether this is a notice that was matched by a similar or mentioned container number rather than by
-    /// time.
+    /// Returns whether this is a notice of anything but a portal alarm on the lane that this container passed.
     pub(crate) fn is_candidate_notice(&self) -> bool {
         self.has_finding(FindingCode::ScanUnassigned)
+    }
+
+    /// Returns whether this is a notice of a suspicious image or weighing from when this container passed.
+    pub(crate) fn is_notice_by_time(&self) -> bool {
+        self.findings
+            .iter()
+            .filter_map(|item| item.facts.as_ref())
+            .any(|facts| facts.id() == "record-nearby")
+    }
+
+    /// Returns whether this is a notice of a scan that calls for an examination.
+    pub(crate) fn is_notice_for_examination(&self) -> bool {
+        let mut facts = self.findings.iter().filter_map(|item| item.facts.as_ref());
+        facts.any(|facts| facts.get("examine") == Some(&Value::Flag(true)))
     }
 
     /// Returns whether the record lists an X-ray image that was not delivered. Always false for scans from before
@@ -478,7 +494,9 @@ impl Scan {
     /// Returns whether the record had no container number and its lane matched it to a container, by licence plate or
     /// by time and order.
     pub fn is_joined(&self) -> bool {
-        !self.is_legacy_scanner_record() && self.named == joined_placeholder_number(self.id, self.position)
+        !self.is_legacy_scanner_record()
+            && self.named.is_placeholder()
+            && self.named == joined_placeholder_number(self.id, self.position)
     }
 
     pub(crate) fn has_file(&self, kind: FileKind) -> bool {

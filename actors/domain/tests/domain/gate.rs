@@ -478,7 +478,7 @@ fn hit_after_exit_raises_alarm_and_unreleased_exit_needs_review(version: Version
 }
 
 #[apply(from_v4!)]
-fn exit_reported_by_wrong_terminal_only_raises_alarm(version: Version) {
+fn exit_reported_by_wrong_terminal_raises_alarm_and_keeps_the_visit(version: Version) {
     let mut port = selective_port(version);
     for terminal in ["north", "south"] {
         let grant = Grant {
@@ -494,13 +494,17 @@ fn exit_reported_by_wrong_terminal_only_raises_alarm(version: Version) {
     // `free` is whether the container was cleared to leave.
     let (before, inspection, free) = (port.case(CONTAINER), None, false);
     assert_eq!(exit(&mut port, "system/south"), Ok(Answer::Exit { inspection, free }));
-    assert_eq!(port.case(CONTAINER), before);
+    let suspends = version >= Version::V7;
+    match suspends {
+        true => assert_eq!(port.ledger.release_blockers(&port.case(CONTAINER)), [Blocker::Doubt]),
+        false => assert_eq!(port.case(CONTAINER), before),
+    }
     assert!(
         alarm(&port, &AlarmKey::Exit(id(CONTAINER)))
             .unwrap()
             .contains("system/south")
     );
-    let (inspection, free) = (Some(before.no), true);
+    let (inspection, free) = (Some(before.no), !suspends);
     assert_eq!(exit(&mut port, "system/north"), Ok(Answer::Exit { inspection, free }));
     port.assert_consistent();
 }

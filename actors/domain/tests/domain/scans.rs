@@ -3,6 +3,7 @@
 //! release, unannounced and misread containers, and the order of arrival.
 
 mod candidates;
+mod doubts;
 mod four_lanes;
 mod image_review;
 mod lanes;

@@ -545,7 +545,16 @@ fn ordinary_cargo_may_skip_the_x_ray_unless_both_lanes_are_open_and_enforcing(ve
         let mut port = Port::at_version(version, None);
         port.external("admin", change).unwrap();
         port.announce(CONTAINER, "DE");
-        assert_eq!(port.pass(CONTAINER, PASSIVE_LANE), Ok(stage));
+        // A trial lane records the pass without claiming the container.
+        let is_trial = stage == Stage::Observed && version >= Version::V7;
+        assert_eq!(
+            port.pass(CONTAINER, PASSIVE_LANE),
+            if is_trial {
+                Err(RefusalReason::LaneUnable)
+            } else {
+                Ok(stage)
+            }
+        );
         port.assert_consistent();
     }
 }

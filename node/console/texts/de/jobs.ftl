@@ -15,6 +15,7 @@ equipment-ok = Keine Störung
 equipment-closed = Spur geschlossen
 equipment-gateway-silent = Gateway antwortet nicht
 equipment-folder-unreadable = Ordner nicht lesbar
+equipment-faulty = Störung oder falsche Uhrzeit
 equipment-quiet = Zu lange keine Scans
 equipment-backups = Sicherungen
 equipment-last-backup = Letzte erfolgreiche Sicherung

@@ -351,6 +351,7 @@ missing = Nicht verbunden: { $devices }
 drifts = Drift: { $devices }
 scanner-gateway-silent = Kein Kontakt zum Gateway von { $scanner }
 scanner-folder-unreadable = Ordner von { $scanner } nicht lesbar
+scanner-faulty = { $scanner } hat eine Störung oder eine falsche Uhrzeit
 scanner-quiet = Keine aktuellen Aufnahmen von { $scanner }
 lane-mode = Modus
 lane-observe = Spur { $lane } nur beobachten lassen

@@ -14,6 +14,7 @@ equipment-ok = No fault
 equipment-closed = Lane closed
 equipment-gateway-silent = Gateway not responding
 equipment-folder-unreadable = Folder unreadable
+equipment-faulty = Device fault or wrong clock
 equipment-quiet = No scans for too long
 equipment-backups = Backups
 equipment-last-backup = Last good backup

@@ -288,6 +288,7 @@ missing = Not connected: { $devices }
 drifts = Drifting: { $devices }
 scanner-gateway-silent = No contact with the gateway of { $scanner }
 scanner-folder-unreadable = Cannot read the folder of { $scanner }
+scanner-faulty = { $scanner } has a fault or a wrong clock
 scanner-quiet = No recent scans from { $scanner }
 lane-mode = Mode
 lane-observe = Make lane { $lane } observe-only

@@ -3,7 +3,7 @@
 //!
 //! A suspicious scan blocks the containers that its record mentions, and those with a similar number. The unreadable
 //! part of a damaged record may have contained an alarm, so such a record blocks the mentioned containers even if its
-//! image is clean. As in `nearby_alarms`, each candidate gets a notice: a scan without evidence, which blocks the
+//! image is clean. As in `concerns`, each candidate gets a notice: a scan without evidence, which blocks the
 //! container but never counts as a scan that the container was selected for.
 //!
 //! Assigning the scan to a container removes its notices. If the unidentified scan's inspection ends in any other way,
@@ -11,21 +11,20 @@
 
 use std::sync::Arc;
 
-use super::nearby_alarms::build_notice;
+use super::notices::{NoticeChange, Severity, build_notice, is_flagged_by_analyst};
 use super::traffic::insert_bounded;
 use super::visits::{MISREAD_CHARS_MAX, ScanTarget};
-use crate::base::codec::{canonical, to_bytes};
-use crate::base::finding::{Finding, FindingCode};
+use crate::base::codec::{Canonical, CodecError, Reader, put_tagged, take_tagged, to_bytes};
+use crate::base::finding::FindingCode;
 use crate::base::id::{Digest, InspectionNo};
+use crate::freight::equipment::EquipmentId;
 use crate::ledger::Ledger;
 use crate::log::event::Event;
-use crate::screening::gate::Blocker;
-use crate::screening::image_review::{ImageSource, ImageVerdict};
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::Tier;
 use crate::screening::scans::{MAX_SCAN_LEAD_MS, RecordedScan};
 use crate::screening::visit::{Cause, Closure};
-use crate::sensing::scan::Scan;
+use crate::sensing::scan::{Scan, is_container_number};
 
 /// Containers with a similar number are blocked only while the scan has fewer candidates than this. Mentioned
 /// containers are always blocked.
@@ -41,24 +40,38 @@ pub(super) type UnassignedKey = (InspectionNo, Digest);
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct UnassignedScan {
     scan: Arc<Scan>,
-    /// `false` if the record is merely damaged.
+    /// That of all scans and notices of the unidentified inspection.
+    severity: Severity,
+    /// `false` if the record is merely damaged or misread.
     is_suspicious: bool,
     blocked_candidates: Vec<InspectionNo>,
 }
 
-canonical!(struct UnassignedScan { scan, is_suspicious, blocked_candidates });
+const SEVERITY_TAG: u8 = 0x80;
 
-/// A pending change to a candidate's notices, caused by the current command. It may need a log entry.
-#[derive(Debug, Clone, PartialEq)]
-pub(super) enum NoticeChange {
-    Add(InspectionNo, Arc<Scan>),
-    Remove(InspectionNo, Digest),
+impl Canonical for UnassignedScan {
+    fn put(&self, out: &mut Vec<u8>) {
+        self.scan.put(out);
+        put_tagged(SEVERITY_TAG, &self.severity, out);
+        self.is_suspicious.put(out);
+        self.blocked_candidates.put(out);
+    }
+
+    fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
+        Ok(Self {
+            scan: Canonical::take(from)?,
+            severity: take_tagged(SEVERITY_TAG, "severity", from)?,
+            is_suspicious: Canonical::take(from)?,
+            blocked_candidates: Canonical::take(from)?,
+        })
+    }
 }
 
 /// The candidate check to run after an event is applied.
 #[derive(Debug, Clone, Copy)]
 pub(in crate::ledger) enum CandidateCheck {
     Scanned(InspectionNo),
+    NoticeWithdrawn(InspectionNo),
     Announced(InspectionNo),
     Detached(InspectionNo, Digest),
     Identified(InspectionNo),
@@ -72,6 +85,11 @@ impl CandidateCheck {
                 Self::Scanned(inspection)
             }
             Event::Announced { inspection, .. } | Event::Amended { inspection, .. } => Self::Announced(inspection),
+            Event::CauseRemoved {
+                inspection,
+                cause: Cause::Scan(_),
+                ..
+            } => Self::NoticeWithdrawn(inspection),
             Event::ScanDetached { inspection, scan, .. } => Self::Detached(inspection, scan),
             Event::VisitClosed {
                 inspection,
@@ -85,15 +103,21 @@ impl CandidateCheck {
 
 impl UnassignedScan {
     /// Returns `None` if the scan gives no reason to block a container.
-    fn from_recorded(case: &Inspection, recorded: &RecordedScan) -> Option<Self> {
+    fn from_recorded(
+        case: &Inspection,
+        recorded: &RecordedScan,
+        severity: &Severity,
+        awaits_comparison: bool,
+    ) -> Option<Self> {
         let scan = &recorded.scan;
-        let flagged_by_analyst = case.image_reviews.iter().any(|review| {
-            review.task.source == ImageSource::Scan(scan.id) && review.outcome == Some(ImageVerdict::Suspicious)
-        });
-        let is_suspicious = (recorded.suspicion > Tier::Release && !recorded.is_clean_upload()) || flagged_by_analyst;
-        let is_blocking = (is_suspicious || scan.is_damaged()) && !recorded.detached && !scan.is_notice();
+        let is_suspicious = (recorded.suspicion > Tier::Release && !recorded.is_clean_upload())
+            || is_flagged_by_analyst(case, scan.id)
+            || *severity != Severity::default();
+        let is_blocking =
+            (is_suspicious || scan.is_damaged() || awaits_comparison) && !recorded.detached && !scan.is_notice();
         is_blocking.then(|| Self {
             scan: Arc::clone(scan),
+            severity: severity.clone(),
             is_suspicious,
             blocked_candidates: Vec::new(),
         })
@@ -102,8 +126,10 @@ impl UnassignedScan {
     fn notice(&self, (source, id): UnassignedKey, edit_distance: usize) -> Arc<Scan> {
         let subject = if self.is_suspicious {
             detail!("scan-suspicious")
-        } else {
+        } else if self.scan.is_damaged() {
             detail!("scan-damaged")
+        } else {
+            detail!("scan-not-compared")
         };
         let relation = if edit_distance == 0 {
             detail!("scan-mentions-container")
@@ -111,8 +137,11 @@ impl UnassignedScan {
             detail!("scan-similar-number")
         };
         let detail = detail!("scan-unassigned", source, subject, relation);
-        let finding = Finding::typed(FindingCode::ScanUnassigned, "record", detail);
-        Arc::new(build_notice(&self.scan, id, vec![finding]))
+        Arc::new(build_notice(
+            &self.scan,
+            id,
+            self.severity.notice_findings(FindingCode::ScanUnassigned, detail),
+        ))
     }
 }
 
@@ -121,6 +150,21 @@ impl Ledger {
     pub(in crate::ledger) fn check_candidates(&mut self, check: Option<CandidateCheck>) {
         match check {
             Some(CandidateCheck::Scanned(no)) => self.track_unassigned(no),
+            Some(CandidateCheck::NoticeWithdrawn(no)) => {
+                let Some(source) = self.cases.get(no).filter(|case| case.is_unidentified()) else {
+                    return;
+                };
+                let remaining = Severity::of(source, &source.scans);
+                self.track_unassigned(no);
+                for (key, unassigned) in self.unassigned_scans_of(no) {
+                    // A rewritten record must not lower what it reported itself.
+                    let mut own = self.cases.get(no).into_iter().flat_map(|case| &case.scans);
+                    let is_unchanged = own.any(|item| item.scan == unassigned.scan);
+                    if is_unchanged && !remaining.covers(&unassigned.severity) {
+                        self.unblock_candidates(key, &unassigned);
+                    }
+                }
+            }
             Some(CandidateCheck::Announced(no)) => {
                 for (key, unassigned) in &self.scans.traffic.unassigned.clone() {
                     // Skip a scan that is no longer unidentified: a document may have confirmed the container number
@@ -181,10 +225,14 @@ impl Ledger {
         let Some(source) = self.cases.get(no).filter(|case| case.is_unidentified()).cloned() else {
             return;
         };
+        let severity = self
+            .legacy_severity()
+            .unwrap_or_else(|| Severity::of(&source, source.scans.iter().filter(|item| !item.detached)));
+        let awaits_comparison = self.awaits_comparison(&source.equipment);
         for unassigned in source
             .scans
             .iter()
-            .filter_map(|recorded| UnassignedScan::from_recorded(&source, recorded))
+            .filter_map(|recorded| UnassignedScan::from_recorded(&source, recorded, &severity, awaits_comparison))
         {
             // A change in suspicion or mentioned numbers yields a new notice, which also blocks candidates that were
             // released in the meantime.
@@ -193,6 +241,7 @@ impl Ledger {
                 (no, unassigned.scan.id),
                 (unassigned.is_suspicious, mentioned),
             )));
+            let id = severity.notice_id(id);
             if self.scans.traffic.unassigned.contains_key(&(no, id)) {
                 continue;
             }
@@ -211,13 +260,27 @@ impl Ledger {
         }
     }
 
+    /// Whether an unidentified scan's number is nearly right. Excess mass or a load in an empty shows only once such a
+    /// scan is compared with the real container's documents.
+    fn awaits_comparison(&self, number: &EquipmentId) -> bool {
+        self.legacy_awaits_comparison()
+            .unwrap_or_else(|| is_container_number(number))
+    }
+
     /// Returns [`Scan::edit_distance_to`] for the container, or `None` if it is not a candidate.
     fn candidate_distance(&self, unassigned: &UnassignedScan, case: &Inspection) -> Option<usize> {
         let scan = &unassigned.scan;
         let distance = scan.edit_distance_to(&case.equipment);
         let may_be_in_port =
             || case.was_physically_present() || case.ready_at.millis_since(scan.captured_at) <= MAX_SCAN_LEAD_MS;
-        let is_candidate = distance <= if unassigned.is_suspicious { MISREAD_CHARS_MAX } else { 0 }
+        // A container that waits for a scan stays anyway, and one that another device saw gets the record by a join.
+        let may_leave_uncompared =
+            || self.awaits_comparison(&scan.named) && case.stage == Stage::Released && case.scans.is_empty();
+        let is_similar = match unassigned.is_suspicious {
+            true => distance <= MISREAD_CHARS_MAX,
+            false => (distance == 0 && scan.is_damaged()) || (distance <= 1 && may_leave_uncompared()),
+        };
+        let is_candidate = is_similar
             && !case.is_unannounced()
             && (distance == 0 || may_be_in_port())
             && case.scan(scan.id).is_none_or(|own| own.detached)
@@ -253,40 +316,5 @@ impl Ledger {
                 .notice_changes
                 .extend(blocked.iter().map(|no| NoticeChange::Remove(*no, key.1)));
         }
-    }
-
-    /// Returns the next pending event that blocks or unblocks a candidate.
-    pub(in crate::ledger) fn next_candidate_event(&mut self) -> Option<Event> {
-        while let Some(change) = self.scans.traffic.notice_changes.front() {
-            let event = match change {
-                NoticeChange::Add(no, notice) => self.notice_event(*no, Arc::clone(notice)),
-                NoticeChange::Remove(no, id) => self.notice_removal_event(*no, *id),
-            };
-            if event.is_some() {
-                return event;
-            }
-            self.scans.traffic.notice_changes.pop_front();
-        }
-        None
-    }
-
-    /// Returns the event that removes a notice, or `None` if the notice is gone or an officer has already released the
-    /// container.
-    fn notice_removal_event(&self, no: InspectionNo, id: Digest) -> Option<Event> {
-        let case = self.cases.get(no)?;
-        case.scan(id).filter(|notice| notice.suspicion > Tier::Release)?;
-        let (cause, mut without_notice) = (Cause::Scan(id), Inspection::clone(case));
-        without_notice.remove_cause(&cause, None);
-        let is_released = case.stage == Stage::UnderReview
-            && self.release_blockers(&without_notice) == [Blocker::Decision]
-            && self.has_valid_release_approval(case)
-            && !self.has_record_in_inbox(no);
-        Some(Event::CauseRemoved {
-            inspection: no,
-            equipment: case.equipment.clone(),
-            cause,
-            controls: None,
-            stage: is_released.then_some(Stage::Released),
-        })
     }
 }

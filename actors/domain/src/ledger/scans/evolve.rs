@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::Scanner;
+use super::notices::reports_radiation;
 use super::registry::LOST_REVISION;
 use super::visits::MISREAD_CHARS_MAX;
 use crate::base::id::{DeviceId, Digest, InspectionNo};
@@ -99,6 +100,7 @@ impl Ledger {
                 let new_scan = scan
                     .origin
                     .scanner()
+                    .or_else(|| super::live_passes::imager_of(scan, analysis))
                     .filter(|_| existing.is_none())
                     .map(|scanner| (scanner.clone(), scan.id));
                 let suspicion_rose = result.suspicion > existing.map_or(Tier::Release, |existing| existing.suspicion);
@@ -107,7 +109,7 @@ impl Ledger {
                     .iter()
                     .any(|item| item.modality == Modality::Radiation);
                 let needs_radiation_alarm =
-                    suspicion_rose && (has_radiation || scan.is_notice()) && !scan.is_candidate_notice();
+                    suspicion_rose && (has_radiation || scan.findings.iter().any(|item| reports_radiation(item.code)));
                 // A sighting shows that a container passed the lane at a certain time. A joined record had no container
                 // number and was matched to its container using the sightings, so it must not become a sighting itself.
                 // Nor must a notice, which is only a placeholder that blocks a container.
@@ -116,6 +118,7 @@ impl Ledger {
                 match &scan.origin {
                     Origin::Lane(_) if is_from_lane => {
                         self.advance_device_marks(&analysis.evidence);
+                        self.index_live_scan(no, scan, result);
                         if result.stage.is_none() && result.verdict.tier > Tier::Release {
                             self.raise_late_alarm(position, no, equipment, detail!("scan-suspicious"));
                         }
@@ -141,7 +144,10 @@ impl Ledger {
                         let will_lapse = self.is_rule_active(Rule::AlarmsAreJoined)
                             && is_unidentified
                             && matches!(result.stage, Some(Stage::Announced | Stage::Profiled));
-                        let omit_fingerprint = result.copy_of.is_some() || will_lapse;
+                        // A trial image under a misread number must not make the enforcing lane's image a copy.
+                        let may_be_misread_trial =
+                            scan.clues.trial && self.cases.get(no).is_some_and(|case| case.is_unannounced());
+                        let omit_fingerprint = result.copy_of.is_some() || will_lapse || may_be_misread_trial;
                         self.scans
                             .index_scan(scan, (no, equipment), result.verdict.tier, omit_fingerprint);
                     }
@@ -222,7 +228,7 @@ impl Ledger {
         let waiting = self
             .cases
             .get(no)
-            .filter(|case| case.is_waiting() || case.is_before_pass());
+            .filter(|case| case.is_waiting() || case.is_before_pass() || self.scans.pass_to_abort.is_some());
         let flaw = waiting.and_then(|case| case.flaw_of(case.scan(id)?));
         let key = AlarmKey::Record(scanner.clone());
         // Raise the alarm only for a new flaw. If every scan renewed it, operators could not shelve (temporarily hide)
@@ -295,8 +301,17 @@ impl Ledger {
             self.raise_single_officer_alarm(position, &previous_slot.equipment, &[principal], message);
         }
         let may_satisfy_selection = case.is_some_and(|case| case.conclusion.is_none() && case.stage != Stage::Released);
-        if edit_distance(&scan.named, equipment) > MISREAD_CHARS_MAX
-            && (may_satisfy_selection || self.is_assigned_outside_candidates(previous_slot.inspection, no))
+        // A joined record moves along with the number that its pass was filed under.
+        let follows_its_pass = scan.is_joined() && self.is_rule_active(Rule::PassesFollowVehicles);
+        let read_number = if follows_its_pass {
+            &previous_slot.equipment
+        } else {
+            &scan.named
+        };
+        if edit_distance(read_number, equipment) > MISREAD_CHARS_MAX
+            && (may_satisfy_selection
+                || self.frees_other_owner(scan, no)
+                || self.is_assigned_outside_candidates(previous_slot.inspection, no))
         {
             let message = detail!("scan-assigned-without-number", principal, inspection = no);
             self.raise_single_officer_alarm(position, equipment, &[principal], message);

@@ -22,6 +22,7 @@ use crate::ledger::validation::refuse;
 use crate::ledger::{Decision, Ledger};
 use crate::log::event::Event;
 use crate::log::outcome::Answer;
+use crate::screening::join::Interval;
 use crate::sensing::scan::{Analysis, CONTAINERS_MAX, FINDINGS_MAX, Scan, placeholder_number};
 
 /// The maximum number of queued parts per scanner. Further records are refused and stay in the gateway's directory.
@@ -77,8 +78,7 @@ impl Part {
     /// field.
     fn with_decoded_fields(&self, proposed: &Scan) -> Scan {
         let mut scan = Scan::clone(&self.scan);
-        let is_new =
-            |finding: &&Finding| finding.code != FindingCode::RecognitionAlarm && !self.scan.findings.contains(finding);
+        let is_new = |finding: &&Finding| !finding.code.is_vendor_alarm() && !self.scan.findings.contains(finding);
         scan.findings.extend(proposed.findings.iter().filter(is_new).cloned());
         scan.findings.truncate(FINDINGS_MAX);
         scan.containers = scan.containers.max(proposed.containers.min(2));
@@ -173,7 +173,8 @@ impl Ledger {
         self.scans.traffic.inbox.records().any(|scan| {
             let timing = self.timing_of(scan);
             scan.origin.lane() == Some(lane)
-                && timing.lane_time(scan.captured_at).0.abs_diff(at.0) <= 2 * timing.window_ms
+                && Interval::around(timing.lane_time(scan.captured_at), scan.clues.span).gap_ms(Interval::instant(at))
+                    <= 2 * timing.window_ms
                 && !scan.named.findings().is_empty()
         })
     }

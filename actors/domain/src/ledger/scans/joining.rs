@@ -9,6 +9,8 @@
 //! If a late record makes a join ambiguous, the ledger detaches the joined record in the same command. Once further
 //! records resolve the ambiguity, the lane joins the record again, using the detached copy.
 //!
+//! A record whose number has a wrong check digit is joined in the same way, if another device read its vehicle's number.
+//!
 //! A *sighting* is a record or pass that shows a vehicle on the lane at a certain time. *Lane time* is a record's
 //! capture time minus its scanner's configured offset, which makes the times of a lane's devices comparable.
 
@@ -16,6 +18,7 @@ use std::sync::Arc;
 
 use super::inbox::RecordTask;
 use super::traffic::{LaneTraffic, RecordKey, UnnumberedRecord, entries_around};
+use super::vehicles::LaneView;
 use super::{Scanner, ScannerState, has_room_for_scan};
 use crate::base::finding::FindingCode;
 use crate::base::id::{Digest, InspectionNo, LaneId, Timestamp};
@@ -26,11 +29,11 @@ use crate::ledger::{Decision, Ledger};
 use crate::log::event::Event;
 use crate::screening::inspection::Inspection;
 use crate::screening::join::{
-    Sighting, Tolerance, Vehicle, VehicleMatch, group_into_vehicles, match_by_plate, match_by_time, unexplained_reads,
+    Interval, QUEUE_WAIT_MS, Sighting, Tolerance, Vehicle, VehicleMatch, match_by_plate, match_by_time,
 };
 use crate::screening::policy::{Policy, Tier};
 use crate::sensing::evidence::{DetectionCapability, Evidence, Modality};
-use crate::sensing::scan::{Analysis, CONTAINERS_MAX, FileKind, Scan, joined_placeholder_number};
+use crate::sensing::scan::{Analysis, CONTAINERS_MAX, FileKind, Scan, is_container_number, joined_placeholder_number};
 
 /// Radiation portal records this close together may belong to one truck that interrupted the beam twice. At a real
 /// portal, a pass took up to 15 s, and such records were under 10 s apart.
@@ -38,9 +41,6 @@ const REPEAT_TRIGGER_MS: u64 = 20_000;
 /// Matching considers the order of the records before and after the record being joined. This is how far it looks in
 /// each direction, in multiples of the scanner's matching window (`window_ms`).
 const CONTEXT_WINDOWS: u64 = 6;
-/// The maximum number of records, and of sightings, that matching considers for one join. A higher count implies wrong
-/// capture times, so nothing is joined.
-const CONTEXT_RECORDS_MAX: usize = 200;
 /// A join waits this long for a gateway that is silent or behind.
 const GATEWAY_WAIT_MS: u64 = 4 * 60 * 1000;
 /// Findings that make a portal record need attention, even if the policy would release the container.
@@ -61,11 +61,11 @@ pub(super) enum JoinCheck {
 }
 
 /// The vehicle that an unnumbered record is attributed to.
-struct Attribution {
+pub(super) struct Attribution {
     /// The vehicle's identified containers, sorted by inspection number.
-    visits: Vec<(InspectionNo, EquipmentId)>,
+    pub(super) visits: Vec<(InspectionNo, EquipmentId)>,
     /// The number of containers on the vehicle, including unidentified ones.
-    containers: usize,
+    pub(super) containers: usize,
     /// Whether the record could belong to a vehicle that was not sighted, because other records of the same scanner
     /// compete for this vehicle.
     is_contested: bool,
@@ -109,9 +109,13 @@ impl Ledger {
     pub fn joins_due(&self, lane: LaneId, now: Timestamp) -> impl Iterator<Item = RecordTask> {
         let traffic = self.scans.traffic.lanes.get(&lane).into_iter();
         let records = traffic.flat_map(|traffic| traffic.unnumbered.iter().map(move |entry| (traffic, entry)));
-        let due = records.filter_map(move |(traffic, (key, record))| {
+        let planned = records.flat_map(move |(traffic, (key, record))| {
+            self.planned_joins(traffic, *key, record)
+                .into_iter()
+                .map(move |joins| (key, record, joins))
+        });
+        let due = planned.filter_map(move |(key, record, (attribution, joins))| {
             let source = self.join_source(key.1, record)?;
-            let attribution = self.attribute_to_vehicle(traffic, *key)?;
             let waited_ms = now.millis_since(attribution.received_at.max(source.announced_at));
             let has_delivered = |scanner: &Scanner| match scanner.delivered_until() {
                 Some(until) if until >= attribution.depends_until => true,
@@ -132,7 +136,7 @@ impl Ledger {
                 scan.id == key.1 || (scan.origin.lane() == Some(lane) && is_near)
             };
             (self.scanners_of(lane).all(has_delivered) && !self.scans.traffic.inbox.records().any(is_outstanding))
-                .then(|| self.missing_joins(*key, record, &attribution))
+                .then_some(joins)
         });
         due.flatten()
     }
@@ -152,12 +156,9 @@ impl Ledger {
     /// Whether a lane has a pending join for inspection `no`, whose container passed at lane time `at`.
     pub(super) fn has_pending_join(&self, lane: LaneId, at: Timestamp, no: InspectionNo) -> bool {
         self.scans.traffic.lanes.get(&lane).is_some_and(|traffic| {
-            entries_around(&traffic.unnumbered, at, 2 * self.widest_window_ms(lane))
-                .filter(|(key, record)| self.join_source(key.1, record).is_some())
-                .filter_map(|(key, record)| {
-                    Some(self.missing_joins(*key, record, &self.attribute_to_vehicle(traffic, *key)?))
-                })
-                .any(|joins| joins.iter().any(|join| join.inspection == no))
+            entries_around(&traffic.unnumbered, at, self.join_span_ms(lane).max(QUEUE_WAIT_MS))
+                .flat_map(|(key, record)| self.planned_joins(traffic, *key, record))
+                .any(|(_, joins)| joins.iter().any(|join| join.inspection == no))
         })
     }
 
@@ -181,14 +182,21 @@ impl Ledger {
             && case.scans.iter().any(|recorded| may_be_joined(&recorded.scan))
     }
 
-    fn match_window_ms(&self, record: &UnnumberedRecord) -> u64 {
+    pub(super) fn tolerance_of(&self, record: &UnnumberedRecord) -> Tolerance {
+        Tolerance {
+            window_ms: self.match_window_ms(record),
+            duplicate_window_ms: if record.has_image { 0 } else { REPEAT_TRIGGER_MS },
+        }
+    }
+
+    pub(super) fn match_window_ms(&self, record: &UnnumberedRecord) -> u64 {
         self.scanner(&record.scanner)
             .map(Scanner::timing)
             .unwrap_or_default()
             .window_ms
     }
 
-    fn widest_window_ms(&self, lane: LaneId) -> u64 {
+    pub(super) fn widest_window_ms(&self, lane: LaneId) -> u64 {
         self.scanners_of(lane)
             .map(|scanner| scanner.timing().window_ms)
             .max()
@@ -205,29 +213,37 @@ impl Ledger {
     fn attribute_to_vehicle(&self, traffic: &LaneTraffic, key: RecordKey) -> Option<Attribution> {
         let (record, at) = (traffic.unnumbered.get(&key)?, key.0);
         let window_ms = self.match_window_ms(record);
-        let span_ms = CONTEXT_WINDOWS * window_ms;
-        let nearby =
-            Vec::from_iter(entries_around(&traffic.unnumbered, at, span_ms + window_ms).take(CONTEXT_RECORDS_MAX + 1));
-        let mut sightings = Vec::new();
-        for (&(at, visit), sighted) in traffic
-            .sightings_around(at, span_ms + window_ms)
-            .take(CONTEXT_RECORDS_MAX + 1)
-        {
-            let records = sighted.records.iter().map(|(scanner, id)| Some((scanner, *id)));
-            let records = records.chain(sighted.records.is_empty().then_some(None));
-            sightings.extend(records.map(|record| Sighting { at, visit, record }));
-        }
-        if nearby.len().max(sightings.len()) > CONTEXT_RECORDS_MAX {
+        let during = traffic.observation(key).during;
+        let span_ms = CONTEXT_WINDOWS * window_ms + during.until.millis_since(during.from);
+        let LaneView {
+            vehicles,
+            records: mut same_scanner,
+            is_partial,
+        } = self.lane_view(traffic, (at, span_ms + window_ms), Some(&record.scanner), window_ms);
+        if is_partial {
             return None;
         }
-        let (mut same_scanner, other_scanners): (Vec<_>, Vec<_>) =
-            nearby.into_iter().partition(|(_, item)| item.scanner == record.scanner);
-        same_scanner.retain(|((other, _), _)| other.0.abs_diff(at.0) <= span_ms);
-        let vehicles = self.passing_vehicles(traffic, sightings, &other_scanners, window_ms);
+        same_scanner.retain(|(other, _)| other.0.abs_diff(at.0) <= span_ms);
+        let attribute = |vehicle: &Vehicle<'_>, is_contested: bool, last_record: Interval| {
+            let depends_until = vehicle.last_seen().max(last_record.until).plus_millis(window_ms);
+            (!self.has_conflict(traffic, vehicle))
+                .then(|| self.attribution_to(traffic, vehicle, is_contested, depends_until))
+        };
+        if traffic.misread.contains_key(&key) {
+            return attribute(
+                vehicles.iter().find(|vehicle| vehicle.has_record(key.1))?,
+                false,
+                during,
+            );
+        }
         // If this scanner already identified the vehicle in another record, this record is probably of a different
         // vehicle.
         let is_already_identified = |vehicle: &Vehicle<'_>| {
-            let mut records = vehicle.0.iter().filter_map(|sighting| sighting.record);
+            let complete = vehicle
+                .0
+                .iter()
+                .filter(|sighting| !self.may_have_lost_files(sighting, at));
+            let mut records = complete.filter_map(|sighting| sighting.record);
             records.any(|(scanner, id)| *scanner == record.scanner && id != key.1)
         };
         let same_plate = traffic.records_with_same_plate(key.1, at, span_ms + window_ms);
@@ -235,84 +251,35 @@ impl Ledger {
             item.record.is_some_and(|(_, id)| same_plate.contains(&id))
                 && traffic.sightings.contains_key(&(item.at, item.visit))
         };
-        match match_by_plate(at, &vehicles, has_plate, window_ms) {
+        match match_by_plate(during, &vehicles, has_plate, window_ms) {
             Some(VehicleMatch::Certain(index)) => {
-                let vehicle = &vehicles[index];
-                let depends_until = vehicle.last_seen().max(at).plus_millis(window_ms);
-                return Some(self.attribution_to(traffic, vehicle, is_already_identified(vehicle), depends_until));
+                return attribute(&vehicles[index], is_already_identified(&vehicles[index]), during);
             }
             Some(_) => return None,
             None => {}
         }
-        let times = Vec::from_iter(same_scanner.iter().map(|((at, _), _)| *at));
-        let position = same_scanner.iter().position(|(other, _)| **other == key)?;
-        let duplicate_window_ms = if record.has_image { 0 } else { REPEAT_TRIGGER_MS };
+        let times = Vec::from_iter(same_scanner.iter().map(|key| traffic.observation(*key)));
+        let position = same_scanner.iter().position(|other| *other == key)?;
+        let tolerance = self.tolerance_of(record);
         (position..times.len()).find_map(|last_index| {
-            let (vehicle, is_contested) = match match_by_time(
-                &times[..=last_index],
-                &vehicles,
-                Tolerance {
-                    window_ms,
-                    duplicate_window_ms,
-                },
-            )[position]
-            {
+            let (vehicle, is_contested) = match match_by_time(&times[..=last_index], &vehicles, tolerance)[position] {
                 VehicleMatch::Unknown => return None,
                 VehicleMatch::Certain(index) => (&vehicles[index], false),
                 VehicleMatch::Contested(index) => (&vehicles[index], true),
             };
             let has_competing_record = times
                 .get(last_index + 1)
-                .is_some_and(|next| next.millis_since(vehicle.last_seen()) <= window_ms);
-            let depends_until = vehicle.last_seen().max(times[last_index]).plus_millis(window_ms);
-            (!has_competing_record).then(|| {
-                self.attribution_to(
-                    traffic,
-                    vehicle,
-                    is_contested || is_already_identified(vehicle),
-                    depends_until,
-                )
-            })
+                .is_some_and(|next| next.during.from.millis_since(vehicle.last_seen()) <= window_ms);
+            attribute(
+                vehicle,
+                is_contested || is_already_identified(vehicle),
+                times[last_index].during,
+            )
+            .filter(|_| !has_competing_record && !self.is_out_of_order(vehicle, &vehicles))
         })
     }
 
-    /// Groups `sightings` into vehicles. Also adds unidentified vehicles, whose passage is shown only by a record in
-    /// `unnumbered`: an image, or a camera's failed attempt to read a container number.
-    fn passing_vehicles<'a>(
-        &self,
-        traffic: &LaneTraffic,
-        mut sightings: Vec<Sighting<'a>>,
-        unnumbered: &[(&RecordKey, &'a UnnumberedRecord)],
-        window_ms: u64,
-    ) -> Vec<Vehicle<'a>> {
-        let (mut images, mut failed_reads, mut camera_window_ms) = (Vec::new(), Vec::new(), window_ms);
-        for &(&(at, id), record) in unnumbered {
-            let sighting = Sighting {
-                at,
-                visit: record.source,
-                record: Some((&record.scanner, id)),
-            };
-            let is_camera = |scanner: &Scanner| scanner.sensors().contains(&Modality::Ocr);
-            if record.has_image {
-                images.extend(record.joined.is_empty().then_some(sighting));
-            } else if !record.is_portal && self.scanner(&record.scanner).is_some_and(is_camera) {
-                camera_window_ms = camera_window_ms.max(self.match_window_ms(record));
-                let same_plate = traffic.records_with_same_plate(id, at, 2 * camera_window_ms);
-                let mut numbered = sightings.iter().filter_map(|other| other.record);
-                if !numbered.any(|(_, other)| same_plate.contains(&other)) {
-                    failed_reads.push(sighting);
-                }
-            }
-        }
-        sightings.extend(images);
-        if !failed_reads.is_empty() {
-            let known = group_into_vehicles(sightings.clone(), window_ms);
-            sightings.extend(unexplained_reads(&failed_reads, &known, camera_window_ms));
-        }
-        group_into_vehicles(sightings, window_ms)
-    }
-
-    fn attribution_to(
+    pub(super) fn attribution_to(
         &self,
         traffic: &LaneTraffic,
         vehicle: &Vehicle<'_>,
@@ -353,7 +320,7 @@ impl Ledger {
     ///
     /// After a retraction, an image is never joined again, because officers have been alerted to it. Nor is a record
     /// that has since been assigned by an officer or revised to include a container number.
-    fn join_source(&self, id: Digest, record: &UnnumberedRecord) -> Option<&Inspection> {
+    pub(super) fn join_source(&self, id: Digest, record: &UnnumberedRecord) -> Option<&Inspection> {
         if let Some(source) = self.cases.get(record.source) {
             return Some(source);
         }
@@ -426,6 +393,10 @@ impl Ledger {
         });
         joins
             .filter(|join| !self.scans.has_revision(&join.scan, join.inspection))
+            // An officer may have just assigned a misread record.
+            .filter(|join| {
+                !is_container_number(&recorded.scan.named) || !self.scans.has_revision(&recorded.scan, join.inspection)
+            })
             .collect()
     }
 
@@ -433,13 +404,28 @@ impl Ledger {
     fn pending_joins(&self, lane: LaneId, scan: &Scan) -> Vec<RecordTask> {
         let joins = self.scans.traffic.lanes.get(&lane).and_then(|traffic| {
             let key = traffic.key_of(scan)?;
-            Some(self.missing_joins(
-                key,
-                traffic.unnumbered.get(&key)?,
-                &self.attribute_to_vehicle(traffic, key)?,
-            ))
+            Some(self.planned_joins(traffic, key, traffic.unnumbered.get(&key)?))
         });
-        joins.unwrap_or_default()
+        joins.into_iter().flatten().flat_map(|(_, joins)| joins).collect()
+    }
+
+    /// Returns the missing joins of a record by vehicle: its own, or else those that it shows to be overloaded.
+    fn planned_joins(
+        &self,
+        traffic: &LaneTraffic,
+        key: RecordKey,
+        record: &UnnumberedRecord,
+    ) -> Vec<(Attribution, Vec<RecordTask>)> {
+        if self.join_source(key.1, record).is_none() {
+            return Vec::new();
+        }
+        if let Some(attribution) = self.attribute_to_vehicle(traffic, key)
+            && let joins = self.missing_joins(key, record, &attribution)
+            && !joins.is_empty()
+        {
+            return vec![(attribution, joins)];
+        }
+        self.uncertain_joins(traffic, key, record).unwrap_or_default()
     }
 
     pub(super) fn join_record(
@@ -453,7 +439,11 @@ impl Ledger {
             files: scan.normalised_files().collect(),
             ..scan.clone()
         };
-        let mut joins = self.pending_joins(lane, scan).into_iter();
+        let mut original = Scan::clone(scan);
+        if scan.has_finding(FindingCode::JoinUncertain) {
+            original.id = scan.revision;
+        }
+        let mut joins = self.pending_joins(lane, &original).into_iter();
         let Some(join) = joins.find(|join| join.inspection == no && normalised(&join.scan) == normalised(scan)) else {
             let detail = detail!("join-not-supported", lane, inspection = no);
             return refuse(RefusalReason::StalePlan, "scan", detail);
@@ -568,16 +558,16 @@ impl Ledger {
 }
 
 fn is_unremarkable_evidence(evidence: &Evidence) -> bool {
+    let has_finding = |code| evidence.findings.iter().any(|noted| noted.finding.code == code);
     match evidence.modality {
+        // A faulty portal has one alarm, instead of a case for each pass.
+        Modality::Radiation if has_finding(FindingCode::DeviceFault) => !has_finding(FindingCode::GammaAlarm),
         // `Shielded` means that the measurement was inconclusive.
         Modality::Radiation => {
             evidence
                 .final_step()
                 .is_some_and(|step| step.ability != DetectionCapability::Shielded)
-                && evidence
-                    .findings
-                    .iter()
-                    .all(|noted| !NOTABLE_PORTAL_FINDINGS.contains(&noted.finding.code))
+                && !NOTABLE_PORTAL_FINDINGS.into_iter().any(has_finding)
         }
         other => matches!(other, Modality::Weighbridge | Modality::Ocr),
     }

@@ -1,5 +1,5 @@
 //! Tracks recent traffic on lanes with installed scanners: sightings of identified containers, and records without a
-//! container number. `nearby_alarms` and `joining` match records to sightings. Applies from cluster version 6.
+//! container number. `concerns` and `joining` match records to sightings. Applies from cluster version 6.
 //!
 //! *Lane time* is a record's capture time minus its scanner's configured offset, which makes the times of a lane's
 //! devices comparable.
@@ -7,19 +7,22 @@
 use imbl::{OrdMap, OrdSet, Vector};
 
 use super::Scanner;
-use super::candidates::{NoticeChange, UnassignedKey, UnassignedScan};
+use super::candidates::{UnassignedKey, UnassignedScan};
+use super::concerns::Concern;
 use super::inbox::Inbox;
 use super::joining::JoinCheck;
-use super::nearby_alarms::{Alarm, AlarmMatch};
-use crate::base::codec::canonical;
+use super::notices::NoticeChange;
+use crate::base::codec::{Canonical, CodecError, Reader, canonical};
 use crate::base::id::{DeviceId, Digest, EntryNo, InspectionNo, LaneId, Timestamp};
 use crate::freight::equipment::EquipmentId;
 use crate::ledger::Ledger;
+use crate::ledger::legacy::nearby_alarms::{Alarm, AlarmMatch};
 use crate::log::transitions::LogPosition;
 use crate::screening::fusion::MAX_DEVICE_CLOCK_SKEW_MS;
 use crate::screening::images::xray_views;
+use crate::screening::join::{Interval, Observation};
 use crate::sensing::evidence::Modality;
-use crate::sensing::scan::{FileKind, PassTiming, Scan, is_container_number, placeholder_number};
+use crate::sensing::scan::{FileKind, PassTiming, Scan, VehicleClues, is_container_number, placeholder_number};
 
 /// The maximum number of sightings, and of unnumbered records, per lane. Covers several days on a busy lane, so that a
 /// gateway can catch up.
@@ -30,13 +33,13 @@ pub(super) const ENTRIES_MAX: usize = 5_000;
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(in crate::ledger) struct Traffic {
     pub(super) inbox: Inbox,
-    pub(super) lanes: OrdMap<LaneId, LaneTraffic>,
+    pub(in crate::ledger) lanes: OrdMap<LaneId, LaneTraffic>,
     /// For each lane with a barrier: the container that passed last, and the latest entry that has changed its
     /// clearance since.
     pub(in crate::ledger) at_barrier: OrdMap<LaneId, (InspectionNo, Option<EntryNo>)>,
     pub(super) unassigned: OrdMap<UnassignedKey, UnassignedScan>,
     pub(super) notice_changes: Vector<NoticeChange>,
-    pub(super) pending_alarm_matches: Vector<AlarmMatch>,
+    pub(in crate::ledger) pending_alarm_matches: Vector<AlarmMatch>,
     pub(super) join_checks: Vector<JoinCheck>,
     /// The inspections whose evidence a new scan may have completed.
     pub(super) completion_checks: OrdSet<InspectionNo>,
@@ -45,24 +48,52 @@ pub(in crate::ledger) struct Traffic {
 canonical!(struct Traffic { inbox, lanes, at_barrier, unassigned } besides { notice_changes, pending_alarm_matches, join_checks, completion_checks });
 
 /// The lane time and id of a record.
-pub(super) type RecordKey = (Timestamp, Digest);
+pub(in crate::ledger) type RecordKey = (Timestamp, Digest);
 
 /// Recent traffic on one lane. All timestamps in keys are [lane times](PassTiming::lane_time).
 #[derive(Debug, Clone, PartialEq, Default)]
-pub(super) struct LaneTraffic {
+pub(in crate::ledger) struct LaneTraffic {
     pub(super) sightings: OrdMap<(Timestamp, InspectionNo), SightedContainer>,
     pub(super) unnumbered: OrdMap<RecordKey, UnnumberedRecord>,
     /// For each record, the ids of earlier-received records with the same licence plate.
     pub(super) same_plate: OrdMap<RecordKey, Vec<Digest>>,
-    /// Keyed by alarm time and notice id.
-    pub(super) alarms: OrdMap<RecordKey, Alarm>,
+    /// Only for the records that have any.
+    clues: OrdMap<RecordKey, VehicleClues>,
+    /// The records whose number has a wrong check digit and was not announced, each with the visit opened for that
+    /// number. They are both sightings and unnumbered records.
+    pub(super) misread: OrdMap<RecordKey, InspectionNo>,
+    /// Keyed by the record's time and the notice's id.
+    pub(super) concerns: OrdMap<RecordKey, Concern>,
+    /// The alarms of cluster version 6, keyed like `concerns`.
+    pub(in crate::ledger) alarms: OrdMap<RecordKey, Alarm>,
 }
 
-canonical!(struct LaneTraffic { sightings, unnumbered, same_plate, alarms });
+canonical!(struct LaneTraffic { sightings, unnumbered, same_plate, alarms } besides { clues, misread, concerns });
+
+impl Traffic {
+    /// Writes the snapshot section of cluster version 7.
+    pub(in crate::ledger) fn put_vehicles(&self, out: &mut Vec<u8>) {
+        for lane in self.lanes.values() {
+            lane.clues.put(out);
+            lane.misread.put(out);
+            lane.concerns.put(out);
+        }
+    }
+
+    pub(in crate::ledger) fn take_vehicles(&mut self, from: &mut Reader<'_>) -> Result<(), CodecError> {
+        for id in Vec::from_iter(self.lanes.keys().copied()) {
+            let lane = self.lanes.entry(id).or_default();
+            lane.clues = Canonical::take(from)?;
+            lane.misread = Canonical::take(from)?;
+            lane.concerns = Canonical::take(from)?;
+        }
+        Ok(())
+    }
+}
 
 #[derive(Debug, Clone, PartialEq)]
-pub(super) struct SightedContainer {
-    pub(super) equipment: EquipmentId,
+pub(in crate::ledger) struct SightedContainer {
+    pub(in crate::ledger) equipment: EquipmentId,
     /// The scanner and record ids that show the container at this time. Empty for a live pass.
     pub(super) records: Vec<(DeviceId, Digest)>,
     pub(super) received_at: Timestamp,
@@ -85,7 +116,7 @@ pub(super) struct UnnumberedRecord {
 canonical!(struct UnnumberedRecord { scanner, source, has_image, is_portal, joined });
 
 impl LaneTraffic {
-    pub(super) fn sightings_around(
+    pub(in crate::ledger) fn sightings_around(
         &self,
         at: Timestamp,
         span_ms: u64,
@@ -93,6 +124,15 @@ impl LaneTraffic {
         let first = (Timestamp(at.0.saturating_sub(span_ms)), InspectionNo(0));
         self.sightings
             .range(first..=(at.plus_millis(span_ms), InspectionNo(u64::MAX)))
+    }
+
+    pub(super) fn observation(&self, key: RecordKey) -> Observation {
+        let clues = self.clues.get(&key).copied().unwrap_or_default();
+        Observation {
+            at: key.0,
+            during: Interval::around(key.0, clues.span),
+            payload_kg: clues.payload_kg,
+        }
     }
 
     /// Returns an unnumbered record's key. The key has to be searched for, because its time was computed from the
@@ -104,7 +144,7 @@ impl LaneTraffic {
 }
 
 /// Returns the entries within `span_ms` before or after `at`.
-pub(super) fn entries_around<V: Clone>(
+pub(in crate::ledger) fn entries_around<V: Clone>(
     map: &OrdMap<RecordKey, V>,
     at: Timestamp,
     span_ms: u64,
@@ -114,7 +154,12 @@ pub(super) fn entries_around<V: Clone>(
 }
 
 /// Inserts an entry, and evicts the smallest key if the map then exceeds `max` entries. Returns whether the key is new.
-pub(super) fn insert_bounded<K: Ord + Copy, V: Clone>(map: &mut OrdMap<K, V>, key: K, value: V, max: usize) -> bool {
+pub(in crate::ledger) fn insert_bounded<K: Ord + Copy, V: Clone>(
+    map: &mut OrdMap<K, V>,
+    key: K,
+    value: V,
+    max: usize,
+) -> bool {
     let is_new = map.insert(key, value).is_none();
     if let Some(&(first, _)) = map.get_min().filter(|_| map.len() > max) {
         map.remove(&first);
@@ -124,7 +169,7 @@ pub(super) fn insert_bounded<K: Ord + Copy, V: Clone>(map: &mut OrdMap<K, V>, ke
 
 impl Ledger {
     /// Returns the timing of the scanner that made `scan`, or the default for a live pass or a removed scanner.
-    pub(super) fn timing_of(&self, scan: &Scan) -> PassTiming {
+    pub(in crate::ledger) fn timing_of(&self, scan: &Scan) -> PassTiming {
         let scanner = scan.origin.scanner().and_then(|id| self.scanner(id));
         scanner.map(Scanner::timing).unwrap_or_default()
     }
@@ -140,6 +185,34 @@ impl Ledger {
             return;
         };
         let at = self.timing_of(scan).lane_time(scan.captured_at);
+        if self
+            .legacy_track_scan(position, (lane, at), (no, equipment), scan)
+            .is_some()
+        {
+            return;
+        }
+        let is_misread =
+            is_container_number(equipment) && self.cases.get(no).is_some_and(|case| case.is_unidentified());
+        let traffic = self.scans.traffic.lanes.entry(lane).or_default();
+        let key = traffic.key_of(scan).unwrap_or((at, scan.id));
+        if scan.clues != VehicleClues::default() {
+            insert_bounded(&mut traffic.clues, key, scan.clues, ENTRIES_MAX);
+        }
+        if is_misread && scan.origin.scanner().is_some() {
+            insert_bounded(&mut traffic.misread, key, no, ENTRIES_MAX);
+            self.add_unnumbered(lane, at, no, scan);
+        }
+        self.add_record(position, (lane, at), (no, equipment), scan);
+    }
+
+    /// Adds a record as a sighting if it has a container number, and otherwise as an unnumbered record.
+    pub(in crate::ledger) fn add_record(
+        &mut self,
+        position: LogPosition,
+        (lane, at): (LaneId, Timestamp),
+        (no, equipment): (InspectionNo, &EquipmentId),
+        scan: &Scan,
+    ) {
         // A number that is not in ISO 6346 form identifies a container only if a document announced it.
         let is_announced = match self.cases.get(no) {
             Some(case) => !case.is_unannounced(),
@@ -151,7 +224,6 @@ impl Ledger {
         } else {
             self.add_unnumbered(lane, at, no, scan);
         }
-        self.match_new_alarm(position, (lane, at), no, scan);
     }
 
     /// Adds a newly started live pass to its lane's traffic.

@@ -18,6 +18,7 @@ use crate::log::outcome::Answer;
 use crate::screening::fusion::MAX_DEVICE_CLOCK_SKEW_MS;
 use crate::screening::inspection::Inspection;
 use crate::screening::policy::Tier;
+use crate::screening::scans::RecordedScan;
 use crate::screening::visit::Closure;
 use crate::sensing::scan::{is_container_number, placeholder_number};
 
@@ -70,7 +71,7 @@ impl Ledger {
         if let Some(slot) = self
             .scans
             .joined_slots(id)
-            .find(|slot| slot.revision == revision && !is_container_number(scanned_number))
+            .find(|slot| slot.revision == revision && !scanned_number.findings().is_empty())
         {
             return ScanTarget::Recorded(slot.inspection, slot.equipment.clone());
         }
@@ -122,7 +123,7 @@ impl Ledger {
         let joined = Vec::from_iter(
             self.scans
                 .joined_slots(id)
-                .filter(|_| !numbers.iter().any(is_container_number)),
+                .filter(|_| !numbers.iter().any(|number| self.names_container(number))),
         );
         outdated
             .filter(|slot| !joined.contains(slot))
@@ -133,6 +134,14 @@ impl Ledger {
             })
             .map(|slot| (slot.inspection, slot.equipment.clone()))
             .collect()
+    }
+
+    /// Whether a number is valid, or was announced despite its check digit.
+    fn names_container(&self, number: &EquipmentId) -> bool {
+        if let Some(names_container) = self.legacy_names_container(number) {
+            return names_container;
+        }
+        number.findings().is_empty() || self.open_inspection(number).is_some_and(|case| !case.is_unannounced())
     }
 
     /// Returns the announced containers that an unannounced case's scans may show, each with the number of characters
@@ -252,6 +261,47 @@ impl Ledger {
         let has_selection_or_hold =
             targeting.selection.is_some() || targeting.hold.is_some() || !case.visit.stops.is_empty();
         case.is_unannounced() && has_no_officer_action && !has_selection_or_hold && !case.left_unreleased()
+    }
+
+    /// Whether detaching scan `id` leaves nothing in a visit that an officer must see.
+    pub(super) fn is_emptied(&self, case: &Inspection, id: Digest) -> bool {
+        if let Some(is_emptied) = self.legacy_is_emptied(case, id) {
+            return is_emptied;
+        }
+        // Notices follow the vehicle, so the container that gets the scans gets them too.
+        let mut scans = case.scans.iter().filter(|item| !item.scan.is_notice());
+        scans.all(|item| (item.detached || item.scan.id == id) && self.leaves_no_suspicion(case, item))
+            && self.are_reviews_inherited(case)
+    }
+
+    /// Whether a scan is clean or has moved to another visit. If its record was rewritten with a different image, the
+    /// suspicious original has not moved.
+    pub(in crate::ledger) fn leaves_no_suspicion(&self, case: &Inspection, scan: &RecordedScan) -> bool {
+        let mut others = self
+            .scans
+            .slots_of(scan.scan.id)
+            .filter(|(_, slot)| slot.inspection != case.no);
+        scan.suspicion == Tier::Release
+            || others.any(|(_, slot)| slot.tier >= scan.suspicion || slot.matches_scan(&scan.scan))
+    }
+
+    /// Whether other visits have inherited all reviews in which an analyst gave an adverse verdict.
+    pub(in crate::ledger) fn are_reviews_inherited(&self, case: &Inspection) -> bool {
+        case.image_reviews
+            .iter()
+            .filter(|review| review.is_adverse())
+            .all(|review| {
+                let holders = case
+                    .scans
+                    .iter()
+                    .flat_map(|item| self.inspections_with_scan(item.scan.id));
+                let others = holders
+                    .filter(|other| *other != case.no)
+                    .filter_map(|other| self.cases.get(other));
+                others
+                    .flat_map(|other| &other.image_reviews)
+                    .any(|item| item.task.image == review.task.image)
+            })
     }
 
     /// Whether a scan-only visit may end without an officer's decision.

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use super::LogPosition;
+use crate::base::finding::FindingCode;
 use crate::log::event::{Actor, Event};
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::report::RecordedReport;
@@ -47,6 +48,9 @@ impl Inspection {
         match cause {
             Cause::Find(_) => self.visit.related_find = None,
             Cause::Scan(id) => self.scans.retain(|recorded| recorded.scan.id != *id),
+            Cause::Alarm(name) => self
+                .findings
+                .retain(|item| item.code != FindingCode::ReleaseInDoubt || item.field != *name),
             Cause::List(name) => {
                 let hits = Vec::from_iter(self.open_hits().filter(|hit| hit.list == *name).map(|hit| hit.record));
                 self.targeting.dismissed.extend(hits);

@@ -2,12 +2,16 @@
 //! depend on how the devices deliver their data. The same tests therefore run with live devices, which
 //! connect over gRPC, with devices that write files, and with both kinds on one lane.
 
+mod checks;
 mod inbox;
 mod joining;
 mod outages;
 mod routine_operations;
 mod scheduling;
 mod several_passes;
+mod transports;
+mod trial;
+mod vehicles;
 
 use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
@@ -62,6 +66,11 @@ struct Load {
     is_overweight: bool,
     /// The X-ray scanner delivers a defective image.
     is_image_defective: bool,
+    /// The portal measures gamma rays that any declaration of goods explains.
+    is_naturally_radioactive: bool,
+    /// An alarm that the device adds to its record.
+    vendor_alarm: Option<FindingCode>,
+    clues: Option<portcullis_domain::scan::VehicleClues>,
     /// The sensor that records nothing.
     failed_sensor: Option<Modality>,
 }
@@ -210,6 +219,10 @@ impl Site {
                 Weights::ZERO.with_weight(ThreatFamily::Nuclear, CONTRABAND),
                 Some(FindingCode::GammaAlarm),
             ),
+            Radiation if load.is_naturally_radioactive && is_declared => {
+                (Weights::ZERO, Some(FindingCode::NaturalExplained))
+            }
+            Radiation if load.is_naturally_radioactive => (Weights::ZERO, Some(FindingCode::GammaUnexplained)),
             Weighbridge if load.is_overweight && is_declared => (Weights::ZERO, Some(FindingCode::MassOverDeclared)),
             _ => (Weights::ZERO, None),
         };
@@ -238,7 +251,10 @@ impl Site {
     }
 
     fn analysis(&self, no: InspectionNo, scan: &Scan) -> Analysis {
-        let (case, (sensors, load)) = (self.ledger.inspection(no), &self.loads[&scan.id]);
+        let (case, (sensors, load)) = (
+            self.ledger.inspection(no),
+            self.loads.get(&scan.id).unwrap_or_else(|| &self.loads[&scan.revision]),
+        );
         let recorded = case
             .and_then(|case| Some(case.scan_evidence(case.scan(scan.id)?)))
             .unwrap_or_default();
@@ -293,8 +309,10 @@ impl Site {
             fingerprint: None,
             findings: Vec::from_iter(
                 (sensor == Radiography && load.is_image_defective)
-                    .then(|| Finding::new(FindingCode::ScanUnreadable, "file 1", "it is truncated")),
+                    .then(|| Finding::new(FindingCode::ScanUnreadable, "file 1", "it is truncated"))
+                    .or(load.vendor_alarm.map(|code| Finding::new(code, "record", ""))),
             ),
+            clues: load.clues.unwrap_or_default(),
             ..scan_record(self, 0, CONTAINER)
         };
         self.submit(&scan, numbers);

@@ -173,15 +173,17 @@ fn a_late_alarm_revokes_a_release_or_reports_that_the_container_has_left(version
 }
 
 #[apply(from_v6!)]
-fn alarm_applies_only_on_same_lane_and_within_time_window(version: Version) {
+fn alarm_applies_only_on_same_lane_and_beyond_its_window_only_from_version_7(version: Version) {
+    let reaches_beyond_window = version > Version::V6;
     let seconds = |count: i64| Some(count * SECOND_MS);
     let cases = [
         (LANE, None, None, -30, true),
         (LANE, None, None, 30, true),
-        (LANE, None, None, 31, false),
+        (LANE, None, None, 31, reaches_beyond_window),
+        (LANE, None, None, -1801, reaches_beyond_window),
         (SCANNING_LANE, None, None, 0, false),
         (LANE, seconds(-90), None, -100, true),
-        (LANE, seconds(-90), None, 0, false),
+        (LANE, seconds(-90), None, 0, reaches_beyond_window),
         (LANE, None, Some(120_000), -100, true),
     ];
     for (lane, offset_ms, window_ms, alarm_after_image_s, is_stopped) in cases {

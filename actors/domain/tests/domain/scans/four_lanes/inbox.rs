@@ -7,6 +7,9 @@ use portcullis_domain::ledger::Ledger;
 use super::*;
 
 const SUSPICIOUS_LOAD: Load = Load {
+    is_naturally_radioactive: false,
+    vendor_alarm: None,
+    clues: None,
     image_weight: Some(CONTRABAND),
     has_radiation_source: false,
     is_overweight: false,

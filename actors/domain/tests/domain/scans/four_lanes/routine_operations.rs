@@ -476,7 +476,7 @@ fn borderline_pass_triggers_policy_rescan() {
 fn observe_only_lane_holds_suspicious_container_but_raises_no_exit_alarm() {
     for (image_weight, stage) in [(None, Stage::Observed), (Some(CONTRABAND), Stage::Held)] {
         for_each_transport(ALL_TRANSPORTS, |site| {
-            crate::scans::lanes::set_observe_only(site, LANE);
+            crate::scans::lanes::start_pilot(site, LANE);
             site.declare_default_cargo(CONTAINER);
             site.drive_with(
                 &[CONTAINER],

@@ -12,7 +12,7 @@ use portcullis_domain::report::{Report, ReportKind};
 use portcullis_domain::visit::Collector;
 
 use super::*;
-use crate::scans::lanes::set_observe_only;
+use crate::scans::lanes::start_pilot;
 
 /// Restores the ledger an hour later, and returns a time between the backup and the restore. Recovery entry 1 waits for
 /// the terminal to report its losses, which this function does. Entry 2 waits for the scanner to catch up.
@@ -307,7 +307,7 @@ fn drive_on_is_suspended_while_verdict_may_be_lost() {
 #[test]
 fn an_image_is_still_read_if_its_truck_did_not_have_to_wait_for_the_verdict() {
     let mut observed = port_with_declared_container();
-    set_observe_only(&mut observed, LaneId(9001));
+    start_pilot(&mut observed, LaneId(9001));
     for mut port in [port_with_drive_on(), observed] {
         let before_restore = restore(&mut port);
         resubmit(&mut port, before_restore, CLEAN);

@@ -97,7 +97,7 @@ fn mistyped_clean_upload_does_not_stop_container_with_similar_number(version: Ve
 #[apply(from_v6!)]
 fn exit_after_upload_to_observe_only_lane_raises_no_alarm_and_keeps_case_open(version: Version) {
     let mut port = port(version, None);
-    crate::scans::lanes::set_observe_only(&mut port, portcullis_domain::id::LaneId(9001));
+    crate::scans::lanes::start_pilot(&mut port, portcullis_domain::id::LaneId(9001));
     let mut port = with_upload(port);
     let (equipment, gate) = (id(CONTAINER), String::new());
     let exit = ExternalBody::RecordExit { equipment, gate };

@@ -1,4 +1,5 @@
-//! Handles radiation portal alarms that have no container number. Applies from cluster version 6.
+//! Handles radiation portal alarms that have no container number. Cluster version 6 only, but
+//! an alarm from before the upgrade still stops a container that is sighted after it.
 //!
 //! Most portals have no camera. Such an alarm opens its own case, which holds the files. It also blocks every container
 //! that passed the same lane at about that time, according to another record or a lane pass. Each of these candidates
@@ -13,27 +14,27 @@
 
 use std::sync::Arc;
 
-use super::traffic::{entries_around, insert_bounded};
-use super::{SCANS_MAX, Scanner};
 use crate::base::codec::{canonical, to_bytes};
 use crate::base::finding::{Finding, FindingCode};
 use crate::base::id::{Digest, InspectionNo, LaneId, Timestamp};
 use crate::freight::equipment::EquipmentId;
 use crate::ledger::Ledger;
+use crate::ledger::scans::traffic::{entries_around, insert_bounded};
+use crate::ledger::scans::{SCANS_MAX, Scanner, build_notice};
 use crate::log::event::Event;
 use crate::log::transitions::LogPosition;
 use crate::screening::fusion::Reason;
 use crate::screening::inspection::Inspection;
 use crate::screening::scans::RecordedScan;
 use crate::sensing::evidence::Modality;
-use crate::sensing::scan::{Analysis, FINDINGS_MAX, FileKind, PassTiming, Scan};
+use crate::sensing::scan::{FINDINGS_MAX, FileKind, PassTiming, Scan};
 
 /// The maximum number of alarms retained per lane. A portal alarms on about 1% of passes.
 const ALARMS_MAX: usize = 1_000;
 
 /// A portal alarm without a container number.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) struct Alarm {
+pub(in crate::ledger) struct Alarm {
     /// The unidentified inspection opened for this alarm.
     source: InspectionNo,
     /// Containers that passed within this time before or after the alarm are blocked.
@@ -47,7 +48,7 @@ canonical!(struct Alarm { source, window_ms, notice });
 
 /// An alarm, and a container that passed within its window.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) struct AlarmMatch {
+pub(in crate::ledger) struct AlarmMatch {
     alarm: Alarm,
     candidate: InspectionNo,
     apart_ms: u64,
@@ -55,7 +56,7 @@ pub(super) struct AlarmMatch {
 
 impl Ledger {
     /// Blocks a newly sighted container if it passed within the window of a known alarm.
-    pub(super) fn match_known_alarms(
+    pub(in crate::ledger) fn match_known_alarms(
         &mut self,
         position: LogPosition,
         (lane, at): (LaneId, Timestamp),
@@ -68,7 +69,7 @@ impl Ledger {
     }
 
     /// If a scan of an unidentified inspection contains a new alarm, blocks the containers sighted within its window.
-    pub(super) fn match_new_alarm(
+    pub(in crate::ledger) fn match_new_alarm(
         &mut self,
         position: LogPosition,
         (lane, at): (LaneId, Timestamp),
@@ -146,18 +147,6 @@ impl Ledger {
             .insert(0, Finding::typed(FindingCode::AlarmNearby, "record", detail));
         self.notice_event(case.no, Arc::new(scan))
     }
-
-    /// Returns the event that adds a notice to an open inspection, or `None` if it already has the notice.
-    pub(super) fn notice_event(&self, no: InspectionNo, notice: Arc<Scan>) -> Option<Event> {
-        let case = self.cases.get(no).filter(|case| case.scan(notice.id).is_none())?;
-        let analysis = Analysis {
-            evidence: Vec::new(),
-            manifest: case.manifest_digest(),
-        };
-        self.scan_event(case.no, case.equipment.clone(), notice, analysis, None)
-            .ok()?
-            .event
-    }
 }
 
 impl Alarm {
@@ -210,22 +199,5 @@ impl Alarm {
             window_ms,
             notice: Arc::new(build_notice(scan, id, findings)),
         })
-    }
-}
-
-/// Builds a notice: a scan without files or personal data that refers to the record of `scan`.
-pub(super) fn build_notice(scan: &Scan, id: Digest, findings: Vec<Finding>) -> Scan {
-    Scan {
-        id,
-        revision: scan.id,
-        limited_to: None,
-        position: 0,
-        containers: 1,
-        fingerprint: None,
-        files: Vec::new(),
-        record: None,
-        names: Vec::new(),
-        findings,
-        ..scan.clone()
     }
 }

@@ -1,0 +1,81 @@
+//! Stops the containers of a vehicle on which the lane's devices read different valid numbers. One of them may never
+//! have passed, and another may lack its evidence.
+
+use std::collections::BTreeMap;
+
+use super::notices::build_notice;
+use crate::base::codec::to_bytes;
+use crate::base::detail::Value;
+use crate::base::finding::{Finding, FindingCode};
+use crate::base::id::{Digest, LaneId, Timestamp};
+use crate::ledger::Ledger;
+use crate::screening::join::{Interval, QUEUE_WAIT_MS, Sighting};
+use crate::sensing::scan::{PassTiming, Scan};
+
+/// The number of vehicles on each side whose conflicts a record can change.
+const NEIGHBOURS: usize = 8;
+
+impl Ledger {
+    /// Gives a notice to the containers near lane time `at` whose numbers conflict, and withdraws those of the others.
+    /// `scan` is the record that changed.
+    pub(super) fn reassess_conflicts(&mut self, lane: LaneId, at: Timestamp, scan: &Scan) {
+        let Some(traffic) = self
+            .scans
+            .traffic
+            .lanes
+            .get(&lane)
+            .filter(|_| self.has_several_sources(lane) && !self.is_trial_lane(lane))
+            .cloned()
+        else {
+            return;
+        };
+        let notice_id = |sighting: &Sighting<'_>| Digest::of(&to_bytes(&(lane, sighting.at)));
+        let mut view = self.wide_view(&traffic, at, None, self.widest_window_ms(lane));
+        // Only the changed vehicle and its neighbours are affected. The view may lack records of the others.
+        let changed = view.vehicles.iter().position(|vehicle| vehicle.has_record(scan.id));
+        let changed = changed.unwrap_or_else(|| view.vehicles.partition_point(|vehicle| vehicle.first_seen() < at));
+
+        view.vehicles.truncate(changed + NEIGHBOURS + 1);
+        let neighbours = view.vehicles.into_iter().skip(changed.saturating_sub(NEIGHBOURS));
+        for vehicle in
+            neighbours.filter(|vehicle| vehicle.is_near(Interval::instant(at), PassTiming::MAX_MS - QUEUE_WAIT_MS))
+        {
+            let conflicting = match self.has_conflict(&traffic, &vehicle) {
+                true => self.containers_on(&traffic, &vehicle),
+                false => BTreeMap::new(),
+            };
+
+            let mut stopped = Vec::new();
+            for sighting in &vehicle.0 {
+                let Some(case) = self.cases.get(sighting.visit) else {
+                    continue;
+                };
+                let has_any_notice = case.scans.iter().any(|item| item.scan.is_notice());
+                let (no, has_notice) = (case.no, |item: &Sighting<'_>| {
+                    has_any_notice && case.scan(notice_id(item)).is_some()
+                });
+                if !conflicting.contains_key(&no) {
+                    if has_notice(sighting) && !self.has_record_in_inbox(no) {
+                        self.queue_withdrawal(no, notice_id(sighting));
+                    }
+                } else if !stopped.contains(&no) && !vehicle.0.iter().any(has_notice) {
+                    stopped.push(no);
+                    let detail = detail!(
+                        "vehicle-numbers-conflict",
+                        lane,
+                        numbers = Value::names(conflicting.values())
+                    );
+                    let findings = vec![
+                        Finding::typed(
+                            FindingCode::ScanUnassigned,
+                            "record",
+                            detail!("vehicle-needs-identification"),
+                        ),
+                        Finding::typed(FindingCode::NumberConflict, "record", detail),
+                    ];
+                    self.queue_notice(no, build_notice(scan, notice_id(sighting), findings));
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,323 @@
+//! Forms the vehicles that passed a lane from its records: by container number, licence plate and time. Only then do a
+//! vehicle's numbers name its containers.
+
+use std::collections::BTreeMap;
+
+use super::Scanner;
+use super::traffic::{LaneTraffic, RecordKey, UnnumberedRecord, entries_around};
+use super::visits::MISREAD_CHARS_MAX;
+use crate::base::id::{DeviceId, Digest, InspectionNo, Timestamp};
+use crate::freight::equipment::EquipmentId;
+use crate::ledger::Ledger;
+use crate::screening::join::{
+    HEADWAY_MIN_MS, Interval, Sighting, Vehicle, displaced_owners, group_into_vehicles, merge_vehicles,
+    unexplained_reads,
+};
+use crate::sensing::evidence::Modality;
+use crate::sensing::scan::{PassTiming, edit_distance};
+
+/// The maximum number of records, and of sightings, in a view.
+const VIEW_ENTRIES_MAX: usize = 200;
+
+/// A lane's traffic around a time, as a basis for matching one scanner's records.
+pub(super) struct LaneView<'a> {
+    /// In order of passing.
+    pub(super) vehicles: Vec<Vehicle<'a>>,
+    /// The scanner's records without a container number, in order of time.
+    pub(super) records: Vec<RecordKey>,
+    /// Whether the view has only the nearest entries. Within a join's span, that implies wrong capture times.
+    pub(super) is_partial: bool,
+}
+
+/// Keeps the [`VIEW_ENTRIES_MAX`] entries around the place where `is_before` ends. Returns whether there were more.
+fn keep_nearest<T>(entries: &mut Vec<T>, is_before: impl Fn(&T) -> bool) -> bool {
+    let is_partial = entries.len() > VIEW_ENTRIES_MAX;
+    if is_partial {
+        let middle = entries.partition_point(is_before);
+        entries.drain(..middle.saturating_sub(VIEW_ENTRIES_MAX / 2));
+        entries.truncate(VIEW_ENTRIES_MAX);
+    }
+    is_partial
+}
+
+impl LaneTraffic {
+    /// Returns the number that a sighting read, or `None` if only an unnumbered record shows the vehicle.
+    pub(super) fn number_of(&self, sighting: &Sighting<'_>) -> Option<&EquipmentId> {
+        Some(&self.sightings.get(&(sighting.at, sighting.visit))?.equipment)
+    }
+
+    fn have_same_plate(&self, later: RecordKey, earlier: Digest) -> bool {
+        self.same_plate.get(&later).is_some_and(|ids| ids.contains(&earlier))
+    }
+
+    /// Whether one of a vehicle's records has the same licence plate as the record `key`.
+    pub(super) fn has_plate_of(&self, vehicle: &Vehicle<'_>, key: RecordKey) -> bool {
+        let mut records = vehicle.0.iter().filter_map(|item| Some((item.at, item.record?.1)));
+        records.any(|other| self.have_same_plate(key, other.1) || self.have_same_plate(other, key.1))
+    }
+}
+
+impl Ledger {
+    pub(super) fn lane_view<'a>(
+        &self,
+        traffic: &'a LaneTraffic,
+        (at, span_ms): (Timestamp, u64),
+        scanner: Option<&DeviceId>,
+        window_ms: u64,
+    ) -> LaneView<'a> {
+        let unnumbered = entries_around(&traffic.unnumbered, at, span_ms);
+        let mut unnumbered = Vec::from_iter(unnumbered.filter(|(key, _)| !traffic.misread.contains_key(*key)));
+        let mut sightings = Vec::new();
+        for (&(at, visit), sighted) in traffic.sightings_around(at, span_ms) {
+            let records = sighted.records.iter().map(|(scanner, id)| Some((scanner, *id)));
+            let records = records.chain(sighted.records.is_empty().then_some(None));
+            sightings.extend(records.map(|record| Sighting {
+                at,
+                during: Interval::instant(at),
+                visit,
+                record,
+            }));
+        }
+        let is_partial =
+            keep_nearest(&mut unnumbered, |(key, _)| key.0 < at) | keep_nearest(&mut sightings, |item| item.at < at);
+        for sighting in &mut sightings {
+            if let Some((_, id)) = sighting.record {
+                sighting.during = traffic.observation((sighting.at, id)).during;
+            }
+        }
+        let (own, others): (Vec<_>, Vec<_>) = unnumbered
+            .into_iter()
+            .partition(|(_, item)| Some(&item.scanner) == scanner);
+        LaneView {
+            vehicles: self.passing_vehicles(traffic, sightings, &others, window_ms),
+            records: own.into_iter().map(|(key, _)| *key).collect(),
+            is_partial,
+        }
+    }
+
+    /// Like `lane_view`, but wide enough to include a vehicle that stopped between two devices. An image and
+    /// another device's record within the window also form one here, if each lacks the other.
+    pub(super) fn wide_view<'a>(
+        &self,
+        traffic: &'a LaneTraffic,
+        at: Timestamp,
+        scanner: Option<&DeviceId>,
+        window_ms: u64,
+    ) -> LaneView<'a> {
+        let mut view = self.lane_view(traffic, (at, PassTiming::MAX_MS), scanner, window_ms);
+        mutant!(NumbersFormVehicles, return view);
+        let provides = |sighting: &Sighting<'_>, sensor| {
+            sighting
+                .scanner()
+                .and_then(|id| self.scanner(id))
+                .is_some_and(|item| item.provides(&sensor))
+        };
+        merge_vehicles(&mut view.vehicles, |image, read| {
+            image.during.gap_ms(read.during) <= window_ms
+                && provides(image, Modality::Radiography)
+                && read.record.is_some()
+                && !provides(read, Modality::Radiography)
+                && !entries_around(&traffic.unnumbered, image.at, window_ms)
+                    .any(|(key, failed)| Some(&failed.scanner) == read.scanner() && key.0 != read.at)
+                && [image, read]
+                    .iter()
+                    .all(|item| !self.awaits_record_from(item.visit, [image.scanner(), read.scanner()]))
+        });
+        view
+    }
+
+    fn awaits_record_from(&self, no: InspectionNo, scanners: [Option<&DeviceId>; 2]) -> bool {
+        self.scans
+            .traffic
+            .inbox
+            .records_of(no)
+            .any(|scan| scanners.contains(&scan.origin.scanner()))
+    }
+
+    /// Groups `sightings` into vehicles. Also adds unidentified vehicles, whose passage is shown only by a record in
+    /// `unnumbered`: an image, or a camera's failed attempt to read a container number.
+    fn passing_vehicles<'a>(
+        &self,
+        traffic: &LaneTraffic,
+        mut sightings: Vec<Sighting<'a>>,
+        unnumbered: &[(&RecordKey, &'a UnnumberedRecord)],
+        window_ms: u64,
+    ) -> Vec<Vehicle<'a>> {
+        let (mut images, mut failed_reads, mut camera_window_ms) = (Vec::new(), Vec::new(), window_ms);
+        for &(&(at, id), record) in unnumbered {
+            let sighting = Sighting {
+                at,
+                during: traffic.observation((at, id)).during,
+                visit: record.source,
+                record: Some((&record.scanner, id)),
+            };
+            let is_camera = |scanner: &Scanner| scanner.sensors().contains(&Modality::Ocr);
+            if record.has_image {
+                images.extend(record.joined.is_empty().then_some(sighting));
+            } else if !record.is_portal && self.scanner(&record.scanner).is_some_and(is_camera) {
+                camera_window_ms = camera_window_ms.max(self.match_window_ms(record));
+                let same_plate = traffic.records_with_same_plate(id, at, 2 * camera_window_ms);
+                let mut numbered = sightings.iter().filter_map(|other| other.record);
+                if !numbered.any(|(_, other)| same_plate.contains(&other)) {
+                    failed_reads.push(sighting);
+                }
+            }
+        }
+        sightings.extend(images);
+        if !failed_reads.is_empty() {
+            let known = self.form_vehicles(traffic, sightings.clone(), window_ms);
+            sightings.extend(unexplained_reads(&failed_reads, &known, camera_window_ms));
+        }
+        self.form_vehicles(traffic, sightings, window_ms)
+    }
+
+    fn form_vehicles<'a>(
+        &self,
+        traffic: &LaneTraffic,
+        sightings: Vec<Sighting<'a>>,
+        window_ms: u64,
+    ) -> Vec<Vehicle<'a>> {
+        if let Some(vehicles) = self.legacy_form_vehicles(&sightings, window_ms) {
+            return vehicles;
+        }
+        // An image that arrived apart from its record shows no further vehicle.
+        let is_stray = |item: &Sighting<'_>| {
+            traffic.number_of(item).is_none()
+                && sightings.iter().any(|other| {
+                    other.at.0.abs_diff(item.at.0) < HEADWAY_MIN_MS
+                        && other.scanner() == item.scanner()
+                        && traffic.number_of(other).is_some()
+                })
+        };
+        let mut vehicles = group_into_vehicles(
+            sightings.iter().copied().filter(|item| !is_stray(item)).collect(),
+            window_ms,
+        );
+        mutant!(NumbersFormVehicles, return vehicles);
+        // From the most reliable link to the least: a truck that waited between two devices, a plate, a similar number.
+        merge_vehicles(&mut vehicles, |one, other| one.visit == other.visit);
+        merge_vehicles(&mut vehicles, |one, other| {
+            one.record
+                .zip(other.record)
+                .is_some_and(|((_, id), (_, other))| traffic.have_same_plate((one.at, id), other))
+        });
+        merge_vehicles(&mut vehicles, |one, other| {
+            one.during.gap_ms(other.during) <= window_ms
+                && self.is_misread(traffic, one)
+                && traffic
+                    .number_of(one)
+                    .zip(traffic.number_of(other))
+                    .is_some_and(|(one, other)| edit_distance(one, other) <= MISREAD_CHARS_MAX)
+        });
+        vehicles
+    }
+
+    fn is_misread(&self, traffic: &LaneTraffic, sighting: &Sighting<'_>) -> bool {
+        match self.cases.get(sighting.visit) {
+            Some(case) => case.is_unidentified(),
+            None => sighting
+                .record
+                .is_some_and(|(_, id)| traffic.misread.get(&(sighting.at, id)) == Some(&sighting.visit)),
+        }
+    }
+
+    /// Whether a sighting's record lacks its files, which may be those of an unnumbered record at lane time `at`.
+    pub(super) fn may_have_lost_files(&self, sighting: &Sighting<'_>, at: Timestamp) -> bool {
+        if let Some(may_have) = self.legacy_may_have_lost_files() {
+            return may_have;
+        }
+        let evidence = self
+            .cases
+            .get(sighting.visit)
+            .and_then(|case| Some(case.scan_evidence(case.scan(sighting.record?.1)?)));
+        sighting.at.0.abs_diff(at.0) < HEADWAY_MIN_MS && evidence.is_some_and(|evidence| evidence.is_empty())
+    }
+
+    /// Whether a sighting's record still belongs to the visit that it named.
+    pub(super) fn is_attached(&self, sighting: &Sighting<'_>) -> bool {
+        sighting
+            .record
+            .is_none_or(|(_, id)| self.inspections_with_scan(id).any(|no| no == sighting.visit))
+    }
+
+    /// Returns the visits that a vehicle's records name.
+    pub(super) fn containers_on(
+        &self,
+        traffic: &LaneTraffic,
+        vehicle: &Vehicle<'_>,
+    ) -> BTreeMap<InspectionNo, EquipmentId> {
+        let attached = vehicle.0.iter().filter(|item| self.is_attached(item));
+        attached
+            .filter_map(|item| Some((item.visit, traffic.number_of(item)?.clone())))
+            .collect()
+    }
+
+    /// Whether the devices disagree about a vehicle's valid numbers. On a trailer, at least one device reads them all.
+    pub(super) fn has_conflict(&self, traffic: &LaneTraffic, vehicle: &Vehicle<'_>) -> bool {
+        if let Some(has_conflict) = self.legacy_has_conflict() {
+            return has_conflict;
+        }
+        let valid = vehicle
+            .0
+            .iter()
+            .filter(|item| !self.is_misread(traffic, item) && self.is_attached(item));
+        let reads = Vec::from_iter(valid.filter_map(|item| Some((item.scanner(), traffic.number_of(item)?))));
+        let has_read_all = |scanner| reads.iter().all(|(_, number)| reads.contains(&(scanner, *number)));
+        !reads.is_empty() && !reads.iter().any(|(scanner, _)| has_read_all(*scanner))
+    }
+
+    /// Returns the vehicles that an unnumbered record may belong to. If it is joined, that excludes the others in its
+    /// window, but not those that a queue or a lost record may have displaced.
+    pub(super) fn possible_owners<'v, 'a>(
+        &self,
+        traffic: &LaneTraffic,
+        view: &'v LaneView<'a>,
+        key: RecordKey,
+        record: &UnnumberedRecord,
+    ) -> Vec<&'v Vehicle<'a>> {
+        let (tolerance, during) = (self.tolerance_of(record), traffic.observation(key).during);
+        let joined = Vec::from_iter(self.scans.joined_slots(key.1).map(|slot| slot.inspection));
+        let mut owners = Vec::from_iter(view.vehicles.iter().filter(|vehicle| {
+            let is_excluded = !joined.is_empty() && vehicle.0.iter().all(|item| !joined.contains(&item.visit));
+            traffic.has_plate_of(vehicle, key) || (vehicle.is_near(during, tolerance.window_ms) && !is_excluded)
+        }));
+        // Numbers and plates settle a record and its vehicle, so only the others are matched by their order.
+        let mut unsettled = Vec::from_iter(
+            view.vehicles
+                .iter()
+                .filter(|item| !item.was_seen_by(Some(&record.scanner))),
+        );
+        let mut records = view.records.clone();
+        records.retain(|other| {
+            let nearby = Interval::instant(other.0);
+            let has_plate = |item: &&Vehicle<'_>| {
+                item.is_near(nearby, 2 * tolerance.window_ms) && traffic.has_plate_of(item, *other)
+            };
+            unsettled
+                .iter()
+                .position(has_plate)
+                .map(|at| unsettled.remove(at))
+                .is_none()
+        });
+        if let Some(index) = records.iter().position(|other| *other == key) {
+            let records = Vec::from_iter(records.iter().map(|key| traffic.observation(*key)));
+            for displaced in displaced_owners(&records, index, &unsettled, tolerance) {
+                if owners.iter().all(|known| !std::ptr::eq(*known, unsettled[displaced])) {
+                    owners.push(unsettled[displaced]);
+                }
+            }
+        }
+        let swapped = Vec::from_iter(view.vehicles.iter().filter(|other| {
+            owners.iter().any(|owner| owner.is_swapped_with(other))
+                && owners.iter().all(|owner| !std::ptr::eq(*owner, *other))
+        }));
+        owners.extend(swapped);
+        owners
+    }
+
+    /// Whether a vehicle's place among `vehicles` is too uncertain to join a record by time.
+    pub(super) fn is_out_of_order(&self, vehicle: &Vehicle<'_>, vehicles: &[Vehicle<'_>]) -> bool {
+        self.legacy_has_conflict()
+            .unwrap_or_else(|| vehicles.iter().any(|other| vehicle.is_swapped_with(other)))
+    }
+}

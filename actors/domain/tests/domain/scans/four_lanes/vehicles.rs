@@ -1,0 +1,525 @@
+//! A record counts for the vehicle that passed, whatever number or instant it carries.
+
+use portcullis_domain::scan::{TimeSpan, VehicleClues};
+
+use super::*;
+
+const UNANNOUNCED: &str = "CSQU3054383";
+
+/// A record on [`LANE`]: its sensor, numbers, time in seconds and load.
+type Record<'a> = (Modality, &'a [&'a str], u64, Load);
+
+fn clean() -> Load {
+    Load::default()
+}
+
+fn source() -> Load {
+    Load {
+        has_radiation_source: true,
+        ..clean()
+    }
+}
+
+fn ticket(payload_t: u32, is_overweight: bool) -> Load {
+    Load {
+        is_overweight,
+        clues: Some(VehicleClues {
+            payload_kg: Some(payload_t * 1000),
+            ..Default::default()
+        }),
+        ..clean()
+    }
+}
+
+fn lasting(seconds: u32, mut load: Load) -> Load {
+    load.clues.get_or_insert_default().span = TimeSpan {
+        before_ms: 0,
+        after_ms: seconds * 1000,
+    };
+    load
+}
+
+/// A lane with a camera, on which only the X-ray is required. Both containers are declared with 12 t of goods.
+fn site(is_released_on_documents: bool) -> Site {
+    let mut site = Site::without_image_review();
+    site.install(LANE, Ocr);
+    site.change_policy(|policy| {
+        policy.required.retain(|item| item.modality == Radiography);
+        policy.selection = is_released_on_documents.then(|| SelectionPolicy::with_budget(0));
+    });
+    site.declare_default_cargo(CONTAINER);
+    site.declare_default_cargo(OTHER_CONTAINER);
+    site
+}
+
+/// Checks the outcome of `records`, delivered in their order and in reverse.
+fn check(is_released_on_documents: bool, records: &[Record<'_>], outcome: impl Fn(&mut Site)) {
+    for records in [records.to_vec(), records.iter().rev().copied().collect()] {
+        let mut site = site(is_released_on_documents);
+        let start = site.now;
+        site.wait(records.iter().map(|record| record.2).max().unwrap() * 1000);
+        for (sensor, numbers, second, load) in records {
+            site.write_record(sensor, numbers, start.plus_millis(second * 1000), load);
+            site.run_actors();
+        }
+        (0..4).for_each(|_| site.advance(JOIN_WAIT_MS));
+        outcome(&mut site);
+        site.assert_consistent();
+    }
+}
+
+fn has_radiation_alarm(site: &mut Site, container: &str) -> bool {
+    release_blockers(site, container).contains(&Blocker::Radiation)
+        && alarms(site).contains(&format!("radiation:{container}"))
+}
+
+#[test]
+fn alarm_stops_a_truck_that_waited_before_the_x_ray_even_if_it_gets_the_next_trucks_record() {
+    for wait_s in [50, 1200] {
+        let records: [Record<'_>; 3] = [
+            (Radiation, &[], 0, source()),
+            (Radiation, &[], wait_s, clean()),
+            (Radiography, &[CONTAINER], wait_s, clean()),
+        ];
+        check(false, &records, |site| assert!(has_radiation_alarm(site, CONTAINER)));
+    }
+}
+
+#[test]
+fn record_is_joined_anywhere_in_its_interval() {
+    let records: [Record<'_>; 3] = [
+        (Radiation, &[], 0, lasting(45, clean())),
+        (Weighbridge, &[], 0, lasting(60, ticket(25, true))),
+        (Radiography, &[CONTAINER], 49, clean()),
+    ];
+    check(false, &records, |site| {
+        assert_eq!(
+            (site.conclusion_sensors(CONTAINER), site.may_leave(CONTAINER)),
+            (SENSORS.to_vec(), false)
+        );
+    });
+}
+
+#[test]
+fn container_with_a_similar_number_inherits_the_alarm_of_a_misread_one() {
+    for portal_numbers in [&[][..], &[MISREAD]] {
+        let records: [Record<'_>; 3] = [
+            (Ocr, &[MISREAD], 0, clean()),
+            (Radiation, portal_numbers, 1, source()),
+            (Radiography, &[MISREAD], 5, clean()),
+        ];
+        check(true, &records, |site| {
+            assert!(has_radiation_alarm(site, CONTAINER) && site.may_leave(OTHER_CONTAINER));
+            site.release("ana", CONTAINER, false).unwrap();
+            assert!(!site.may_leave(CONTAINER));
+        });
+    }
+}
+
+#[test]
+fn possible_owner_of_an_image_that_an_analyst_flagged_needs_two_officers() {
+    let mut site = Site::new(Transport::Files);
+    site.enable_gate_scanning();
+    site.declare_default_cargo(CONTAINER);
+    let now = site.now;
+    site.write_record(Radiography, &[MISREAD], now, clean());
+    site.review_image(Suspicious);
+    assert!(release_blockers(&site, CONTAINER).contains(&Blocker::SuspiciousImage));
+    site.assert_consistent();
+}
+
+#[test]
+fn conflicting_valid_numbers_release_nothing_until_an_officer_assigns_the_record() {
+    let records: [Record<'_>; 2] = [
+        (Ocr, &[CONTAINER], 0, clean()),
+        (Radiography, &[OTHER_CONTAINER], 5, clean()),
+    ];
+    check(false, &records, |site| {
+        assert!(!site.may_leave(CONTAINER) && !site.may_leave(OTHER_CONTAINER))
+    });
+    let records: [Record<'_>; 2] = [
+        (Ocr, &[CONTAINER], 0, clean()),
+        (Radiography, &[UNANNOUNCED], 5, clean()),
+    ];
+    check(true, &records, |site| {
+        assert!(!site.may_leave(CONTAINER));
+        site.reassign_first_scan(UNANNOUNCED, CONTAINER);
+        assert!(site.may_leave(CONTAINER) && site.cases_awaiting_officer().is_empty());
+    });
+}
+
+#[test]
+fn plate_reveals_a_conflict_beyond_the_window() {
+    for has_same_plate in [true, false] {
+        let mut site = site(true);
+        let now = site.now;
+        let read = site.write_record(Ocr, &[CONTAINER], now, clean());
+        site.same_plate.extend(has_same_plate.then_some(read.id));
+        site.write_record(Radiography, &[OTHER_CONTAINER], now.plus_millis(90_000), clean());
+        assert_eq!(
+            [CONTAINER, OTHER_CONTAINER].map(|number| site.may_leave(number)),
+            [!has_same_plate; 2]
+        );
+    }
+}
+
+#[test]
+fn lost_camera_read_of_a_close_truck_is_no_conflict() {
+    let records: [Record<'_>; 3] = [
+        (Radiography, &[CONTAINER], 0, clean()),
+        (Ocr, &[OTHER_CONTAINER], 10, clean()),
+        (Radiography, &[OTHER_CONTAINER], 15, clean()),
+    ];
+    for is_released_on_documents in [true, false] {
+        check(is_released_on_documents, &records, |site| {
+            assert!(site.may_leave(CONTAINER) && site.may_leave(OTHER_CONTAINER));
+            site.assert_no_officer_work();
+        });
+    }
+}
+
+#[test]
+fn alarm_counts_for_all_containers_of_its_vehicle() {
+    let both = [CONTAINER, OTHER_CONTAINER];
+    let trailer: [Record<'_>; 2] = [
+        (Radiation, &[OTHER_CONTAINER], 0, source()),
+        (Radiography, &both, 5, clean()),
+    ];
+    let wrong_number: [Record<'_>; 2] = [
+        (Radiation, &[UNANNOUNCED], 0, source()),
+        (Radiography, &[CONTAINER], 90, clean()),
+    ];
+    for records in [trailer, wrong_number] {
+        check(true, &records, |site| assert!(has_radiation_alarm(site, CONTAINER)));
+    }
+}
+
+#[test]
+fn number_that_one_device_misreads_needs_no_officer_and_loses_no_weighing() {
+    for [camera, x_ray] in [[MISREAD, CONTAINER], [CONTAINER, MISREAD]] {
+        for is_overweight in [false, true] {
+            let records: [Record<'_>; 3] = [
+                (Ocr, &[camera], 0, clean()),
+                (Weighbridge, &[], 2, ticket(15, is_overweight)),
+                (Radiography, &[x_ray], 5, clean()),
+            ];
+            check(false, &records, |site| {
+                assert_eq!(site.may_leave(CONTAINER), !is_overweight);
+                assert_eq!(
+                    site.cases_awaiting_officer(),
+                    Vec::from_iter(is_overweight.then_some(CONTAINER))
+                );
+            });
+        }
+    }
+}
+
+#[test]
+fn assigning_one_misread_record_moves_the_whole_pass() {
+    let records: [Record<'_>; 3] = [
+        (Ocr, &[MISREAD], 0, clean()),
+        (Radiation, &[], 2, clean()),
+        (Radiography, &[MISREAD], 5, clean()),
+    ];
+    check(false, &records, |site| {
+        site.reassign_first_scan(MISREAD, CONTAINER);
+        (0..4).for_each(|_| site.advance(JOIN_WAIT_MS));
+        assert_eq!((site.case(CONTAINER).scans.len(), site.may_leave(CONTAINER)), (3, true));
+        site.assert_no_officer_work();
+    });
+}
+
+#[test]
+fn excess_mass_stops_its_truck_although_the_weighing_is_ambiguous() {
+    let heavy = ticket(24, true);
+    let close: &[Record<'_>] = &[
+        (Weighbridge, &[], 0, heavy),
+        (Radiography, &[CONTAINER], 3, clean()),
+        (Weighbridge, &[], 15, ticket(15, false)),
+        (Radiography, &[OTHER_CONTAINER], 18, clean()),
+    ];
+    let weighed_twice: &[Record<'_>] = &[
+        (Weighbridge, &[], 0, heavy),
+        (Weighbridge, &[], 25, heavy),
+        (Radiography, &[CONTAINER], 28, clean()),
+    ];
+    let slow: &[Record<'_>] = &[(Weighbridge, &[], 0, heavy), (Radiography, &[CONTAINER], 100, clean())];
+    for records in [close, weighed_twice, slow] {
+        check(false, records, |site| {
+            assert_eq!(site.cases_awaiting_officer(), [CONTAINER]);
+            assert!(!site.clearances(CONTAINER).contains(&true));
+        });
+    }
+}
+
+#[test]
+fn heavy_vehicle_without_a_container_does_not_stop_a_truck_that_has_its_own_weighing() {
+    let records: [Record<'_>; 3] = [
+        (Weighbridge, &[], 0, ticket(28, true)),
+        (Weighbridge, &[], 100, ticket(15, false)),
+        (Radiography, &[CONTAINER], 103, clean()),
+    ];
+    check(false, &records, |site| assert!(site.may_leave(CONTAINER)));
+}
+
+#[test]
+fn portals_own_alarm_is_a_radiation_alarm_unless_the_goods_explain_its_gamma_rays() {
+    let cases = [
+        (FindingCode::PortalAlarm, false, true),
+        (FindingCode::PortalAlarm, true, true),
+        (FindingCode::PortalGammaAlarm, false, true),
+        (FindingCode::PortalGammaAlarm, true, false),
+    ];
+    for (code, is_naturally_radioactive, is_stopped) in cases {
+        let load = Load {
+            vendor_alarm: Some(code),
+            is_naturally_radioactive,
+            ..clean()
+        };
+        for is_released_on_documents in [true, false] {
+            check(
+                is_released_on_documents,
+                &[(Radiation, &[], 0, load), (Radiography, &[CONTAINER], 5, clean())],
+                |site| {
+                    assert_eq!(
+                        (has_radiation_alarm(site, CONTAINER), site.may_leave(CONTAINER)),
+                        (is_stopped, !is_stopped)
+                    );
+                    if !is_stopped {
+                        site.assert_no_officer_work();
+                    }
+                },
+            );
+        }
+    }
+}
+
+#[test]
+fn certain_join_frees_the_neighbour_and_ends_the_provisional_alarms() {
+    for neighbour in [OTHER_CONTAINER, UNANNOUNCED] {
+        let records: [Record<'_>; 4] = [
+            (Radiation, &[], 0, source()),
+            (Radiography, &[CONTAINER], 3, clean()),
+            (Radiation, &[], 25, clean()),
+            (Radiography, &[neighbour], 28, clean()),
+        ];
+        check(false, &records, |site| {
+            assert_eq!(site.cases_awaiting_officer(), [CONTAINER]);
+            assert_eq!(alarms(site), [format!("radiation:{CONTAINER}")]);
+            assert_eq!(site.may_leave(neighbour), neighbour == OTHER_CONTAINER);
+        });
+    }
+}
+
+#[test]
+fn assigning_an_alarm_frees_its_other_owners_only_if_that_is_plausible_and_never_in_silence() {
+    for (apart_s, is_freed) in [(10, true), (1500, false)] {
+        let mut site = site(true);
+        let start = site.now;
+        site.wait(apart_s * 1000);
+        let now = site.now;
+        for (number, at) in [(OTHER_CONTAINER, start), (CONTAINER, now)] {
+            site.write_record(Radiography, &[number], at, clean());
+        }
+        let alarm = site.write_record(Radiation, &[], now, source());
+        site.reassign_first_scan(alarm.named.as_str(), OTHER_CONTAINER);
+        let is_reported = alarms(&mut site).contains(&format!("alone:{OTHER_CONTAINER}"));
+        assert_eq!((site.may_leave(CONTAINER), is_reported), (is_freed, is_freed));
+        site.assert_consistent();
+    }
+}
+
+#[test]
+fn suspicious_image_with_the_next_trucks_number_stops_the_truck_with_its_plate() {
+    let mut site = site(true);
+    let now = site.now;
+    site.same_plate = vec![site.write_record(Ocr, &[CONTAINER], now, clean()).id];
+    site.write_record(
+        Radiography,
+        &[OTHER_CONTAINER],
+        now,
+        Load {
+            image_weight: Some(CONTRABAND),
+            ..clean()
+        },
+    );
+    site.write_record(Ocr, &[OTHER_CONTAINER], now.plus_millis(40_000), clean());
+    assert!(!site.may_leave(CONTAINER));
+}
+
+#[test]
+fn rewriting_a_record_neither_withdraws_its_alarm_nor_undoes_its_join() {
+    for (sensor, first, second, may_leave) in [
+        (Radiation, &[][..], CONTAINER, false),
+        (Radiography, &[MISREAD], MISREAD, true),
+    ] {
+        let mut site = site(!may_leave);
+        let now = site.now;
+        site.write_record(Ocr, &[CONTAINER], now, clean());
+        let record = site.write_record(sensor, first, now, source());
+        (0..4 * usize::from(may_leave)).for_each(|_| site.advance(JOIN_WAIT_MS));
+        site.loads.insert(record.id, (vec![sensor], clean()));
+        site.submit(
+            &Scan {
+                revision: Digest([9; 32]),
+                ..record
+            },
+            &[second],
+        );
+        site.advance(JOIN_WAIT_MS);
+        assert_eq!(site.may_leave(CONTAINER), may_leave);
+        site.assert_consistent();
+    }
+}
+
+#[test]
+fn similar_number_loses_an_inherited_alarm_with_the_misread_truck() {
+    let records: [Record<'_>; 4] = [
+        (Radiation, &[], 0, source()),
+        (Radiography, &[OTHER_CONTAINER], 3, clean()),
+        (Radiation, &[], 25, clean()),
+        (Radiography, &[MISREAD], 28, clean()),
+    ];
+    check(true, &records, |site| {
+        assert!(!has_radiation_alarm(site, CONTAINER) && has_radiation_alarm(site, OTHER_CONTAINER))
+    });
+}
+
+#[test]
+fn late_documents_that_explain_an_alarm_free_the_trailers_other_container() {
+    let tiles = Load {
+        is_naturally_radioactive: true,
+        ..clean()
+    };
+    check(
+        true,
+        &[
+            (Radiation, &[UNANNOUNCED], 0, tiles),
+            (Radiography, &[UNANNOUNCED, CONTAINER], 5, clean()),
+        ],
+        |site| {
+            assert!(!site.may_leave(CONTAINER));
+            site.declare_default_cargo(UNANNOUNCED);
+            assert!(site.may_leave(CONTAINER));
+        },
+    );
+}
+
+#[test]
+fn many_alarms_leave_room_for_the_next_trucks_records() {
+    let mut records = Vec::from_iter((0..40).map(|second| (Radiation, &[][..], second, source())));
+    records.push((Radiography, &[CONTAINER], 100, clean()));
+    check(false, &records, |site| {
+        assert!(has_radiation_alarm(site, CONTAINER) && site.case(CONTAINER).scans.len() < 10)
+    });
+}
+
+#[test]
+fn alarm_counts_for_both_trucks_if_the_devices_disagree_about_their_order() {
+    let records: [Record<'_>; 6] = [
+        (Radiation, &[], 0, clean()),
+        (Ocr, &[OTHER_CONTAINER], 5, clean()),
+        (Radiography, &[OTHER_CONTAINER], 10, clean()),
+        (Radiation, &[], 40, source()),
+        (Ocr, &[CONTAINER], 0, clean()),
+        (Radiography, &[CONTAINER], 50, clean()),
+    ];
+    check(false, &records, |site| assert!(has_radiation_alarm(site, CONTAINER)));
+}
+
+#[test]
+fn suspicious_image_that_lost_its_record_stops_the_container_of_that_record() {
+    let mut site = site(true);
+    let now = site.now;
+    site.lanes_are_stalled = true;
+    let record = site.write_record(Radiography, &[CONTAINER], now, clean());
+    site.loads.insert(record.id, (Vec::new(), clean()));
+    site.write_record(
+        Radiography,
+        &[],
+        now,
+        Load {
+            image_weight: Some(CONTRABAND),
+            ..clean()
+        },
+    );
+    site.drain_inboxes();
+    assert!(site.case(CONTAINER).scans.iter().any(|item| item.scan.is_notice()) && !site.may_leave(CONTAINER));
+}
+
+#[test]
+fn excess_mass_is_not_explained_by_another_containers_number_or_repeated_weighing() {
+    let (heavy, usual) = (ticket(24, true), ticket(15, false));
+    let trailer: &[Record<'_>] = &[
+        (Weighbridge, &[OTHER_CONTAINER], 0, heavy),
+        (Radiography, &[CONTAINER, OTHER_CONTAINER], 3, clean()),
+    ];
+    let repeated: &[Record<'_>] = &[
+        (Weighbridge, &[], 0, usual),
+        (Radiography, &[OTHER_CONTAINER], 20, clean()),
+        (Weighbridge, &[], 25, usual),
+        (Weighbridge, &[], 35, heavy),
+        (Radiography, &[CONTAINER], 38, clean()),
+    ];
+    for records in [trailer, repeated] {
+        check(false, records, |site| assert!(!site.may_leave(CONTAINER)));
+    }
+}
+
+#[test]
+fn released_container_waits_until_its_misread_pass_is_compared_with_its_documents() {
+    for is_overweight in [false, true] {
+        check(
+            true,
+            &[
+                (Weighbridge, &[], 0, ticket(15, is_overweight)),
+                (Radiography, &[MISREAD], 3, clean()),
+            ],
+            |site| {
+                assert!(!site.may_leave(CONTAINER));
+                site.reassign_first_scan(MISREAD, CONTAINER);
+                site.advance(JOIN_WAIT_MS);
+                assert_eq!(site.may_leave(CONTAINER), !is_overweight);
+            },
+        );
+    }
+}
+
+#[test]
+fn excess_mass_also_stops_the_truck_that_a_shifted_clock_leaves_without_a_weighing() {
+    let records: [Record<'_>; 4] = [
+        (Weighbridge, &[], 0, ticket(15, false)),
+        (Radiography, &[OTHER_CONTAINER], 48, clean()),
+        (Weighbridge, &[], 50, ticket(24, true)),
+        (Radiography, &[CONTAINER], 98, clean()),
+    ];
+    check(false, &records, |site| assert!(!site.may_leave(CONTAINER)));
+}
+
+#[test]
+fn policy_needs_as_many_officers_for_a_possible_owner_as_for_the_image() {
+    check(
+        true,
+        &[(
+            Radiography,
+            &[MISREAD],
+            0,
+            Load {
+                image_weight: Some(CONTRABAND),
+                ..clean()
+            },
+        )],
+        |site| {
+            site.change_policy(|policy| {
+                policy.two_officers = vec![portcullis_domain::ruling::FourEyesRule {
+                    concluded: Tier::Exam,
+                    ruling: Ruling::Release,
+                }]
+            });
+            for (officer, may_leave) in [("ana", false), ("ben", true)] {
+                site.release(officer, CONTAINER, false).unwrap();
+                assert_eq!(site.may_leave(CONTAINER), may_leave);
+            }
+        },
+    );
+}
