@@ -43,6 +43,8 @@ use self::metrics::ScannerMetrics;
 use self::sender::Sender;
 use self::settings::{Scanner, Settings, read_mapping};
 use self::watcher::Watcher;
+#[doc(hidden)]
+pub use self::watcher::stepped::SteppedFolder;
 use crate::fence::{Fence, follow};
 use crate::state::{create_private_dir, lock_state_dir};
 

@@ -1,6 +1,8 @@
 //! Watches one scanner's folder and submits each scan once it is complete. While the cluster is unreachable, scans stay
 //! queued in the folder.
 
+pub(super) mod stepped;
+
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::Arc;

@@ -1,0 +1,254 @@
+//! Runs seeds, shrinks their violations, and reports them with the coverage.
+
+use std::collections::BTreeMap;
+use std::fmt::{self, Write as _};
+
+use anyhow::Result;
+use portcullis_domain::id::InspectionNo;
+use portcullis_domain::version::Version;
+
+use crate::files::render;
+use crate::mishap::{Mishap, Source};
+use crate::oracle::{Judgement, Oracle, Unnoticeable, Violation};
+use crate::run::{Run, Runner};
+use crate::story::{Feature, SUSPECT, Story, Truck, YARD, container_number};
+use crate::traffic::Traffic;
+
+/// A search at one cluster version. It caches interpretations, so activate a mutant before creating it.
+pub struct Campaign {
+    runner: Runner,
+    /// Whether the threat of a faultless story takes two officers to release.
+    takes_two_officers: BTreeMap<Story, bool>,
+}
+
+/// A violation, the source that shows the threat, and the mishaps without which it does not occur.
+type Kind = (Violation, Option<Source>, Vec<Mishap>);
+
+/// The results of a range of seeds.
+#[derive(Debug, Default)]
+pub struct Report {
+    seeds: usize,
+    violating_seeds: usize,
+    /// The seeds of each kind of violation, and the smallest story of the first.
+    kinds: BTreeMap<Kind, (Vec<u64>, String)>,
+    excused: BTreeMap<Unnoticeable, usize>,
+    /// How often each mishap changed the files or their delivery.
+    effects: BTreeMap<Mishap, usize>,
+}
+
+impl Campaign {
+    /// Prepares a port at a cluster version from 6.
+    pub fn new(version: Version) -> Result<Self> {
+        Ok(Self {
+            runner: Runner::new(version)?,
+            takes_two_officers: BTreeMap::new(),
+        })
+    }
+
+    /// Runs the seeds, and shrinks the first story of each kind of violation.
+    pub fn run(&mut self, seeds: impl IntoIterator<Item = u64>) -> Result<Report> {
+        let mut report = Report::default();
+        for seed in seeds {
+            let story = Story::draw(seed);
+            for mishap in self.effective_mishaps(&story)? {
+                *report.effects.entry(mishap).or_default() += 1;
+            }
+            let judgement = self.judge(&story);
+            report.seeds += 1;
+            if let Some(excuse) = judgement.excuse {
+                *report.excused.entry(excuse).or_default() += 1;
+            }
+            let Some(&violation) = judgement.violations.keys().next() else {
+                continue;
+            };
+            report.violating_seeds += 1;
+            let story = self.shrink(story, violation, Story::with_fewer_mishaps);
+            let witness = story.suspect().and_then(|truck| truck.cargo.witness());
+            let witness = witness.filter(|_| violation <= Violation::OneOfficerReleasesThreat);
+            let kind = (
+                violation,
+                witness,
+                story.mishaps.iter().map(|(_, mishap)| *mishap).collect(),
+            );
+            let (seeds, _) = report.kinds.entry(kind).or_insert_with(|| {
+                let smallest = self.shrink(story, violation, Story::simplifications);
+                (Vec::new(), self.describe(&smallest, violation))
+            });
+            seeds.push(seed);
+        }
+        Ok(report)
+    }
+
+    /// Returns whether a seed has a violation.
+    pub fn violates(&mut self, seed: u64) -> bool {
+        !self.judge(&Story::draw(seed)).violations.is_empty()
+    }
+
+    /// Describes a seed's smallest story, with each container's timeline and the final cases.
+    pub fn explain(&mut self, seed: u64) -> Result<String> {
+        let mut story = Story::draw(seed);
+        if let Some(&violation) = self.judge(&story).violations.keys().next() {
+            story = self.shrink(story, violation, Story::simplifications);
+        }
+        let (Run { timelines, ledger, .. }, judgement) = self.play(&story)?;
+        let mut text = format!("seed {seed}: {:?}\n{story}", judgement.violations.keys());
+        let seconds = |at_ms: u64| at_ms.wrapping_sub(story.start_ms).cast_signed() / 1000;
+        for (id, mut timeline) in timelines {
+            timeline.dedup_by(|next, previous| next.1 == previous.1);
+            let changes = Vec::from_iter(
+                timeline
+                    .iter()
+                    .map(|(at_ms, seen)| format!("{} s {seen}", seconds(*at_ms))),
+            );
+            writeln!(text, "truck {id}, {}: {}", container_number(id), changes.join("; "))?;
+        }
+        for case in ledger.inspections_from(InspectionNo(0)) {
+            writeln!(
+                text,
+                "{} {:?} {:?}",
+                case.equipment,
+                case.stage,
+                ledger.release_blockers(case)
+            )?;
+            for recorded in &case.scans {
+                let (scan, evidence) = (&recorded.scan, case.scan_evidence(recorded));
+                let measured = evidence
+                    .iter()
+                    .flat_map(|item| &item.findings)
+                    .map(|item| &item.finding);
+                let codes = Vec::from_iter(scan.findings.iter().chain(measured).map(|finding| finding.code));
+                let scanner = scan.origin.scanner().map(ToString::to_string).unwrap_or_default();
+                let (captured, received) = (seconds(scan.captured_at.0), seconds(recorded.at.0));
+                let (tier, flaw) = (recorded.suspicion, case.flaw_of(recorded));
+                writeln!(
+                    text,
+                    "    {scanner} of {captured} s at {received} s: {tier}, flaw {flaw:?}, {codes:?}"
+                )?;
+            }
+        }
+        writeln!(
+            text,
+            "alarms {:?}",
+            Vec::from_iter(ledger.alarms().iter().map(|(key, _)| key.to_string()))
+        )?;
+        Ok(text)
+    }
+
+    fn play(&mut self, story: &Story) -> Result<(Run, Judgement)> {
+        let run = self.runner.play(
+            story,
+            &Vec::from_iter(story.trucks.iter().map(|truck| truck.id).chain([YARD])),
+        )?;
+        let takes_two_officers = self.faultless_takes_two_officers(story)?;
+        let judgement = Oracle {
+            story,
+            traffic: &run.traffic,
+            timelines: &run.timelines,
+            takes_two_officers,
+        }
+        .judge();
+        Ok((run, judgement))
+    }
+
+    pub(crate) fn judge(&mut self, story: &Story) -> Judgement {
+        let failed = |_| Judgement {
+            violations: [(Violation::RunFailed, (SUSPECT, story.start_ms))].into(),
+            excuse: None,
+        };
+        self.play(story).map_or_else(failed, |(_, judgement)| judgement)
+    }
+
+    /// Plays the threat alone and without mishaps, under the story's policy.
+    fn faultless_takes_two_officers(&mut self, story: &Story) -> Result<bool> {
+        let alone = story.suspect().map(|truck| Truck {
+            arrives_s: 60,
+            returns: false,
+            ..*truck
+        });
+        let mut faultless = Story::new(Vec::from_iter(alone));
+        faultless.features.extend(story.features.range(..=Feature::Analysts));
+        if let Some(known) = self.takes_two_officers.get(&faultless) {
+            return Ok(*known);
+        }
+        let timelines = self.runner.play(&faultless, &[SUSPECT])?.timelines;
+        let takes_two = timelines
+            .values()
+            .filter_map(|timeline| timeline.last())
+            .all(|(_, seen)| !seen.one_officer_can_release);
+        self.takes_two_officers.insert(faultless, takes_two);
+        Ok(takes_two)
+    }
+
+    pub(crate) fn effective_mishaps(&mut self, story: &Story) -> Result<Vec<Mishap>> {
+        let mut inputs = |story: &Story| {
+            let traffic = Traffic::of(story);
+            render(story, &traffic, &mut self.runner.images).map(|writes| (writes, traffic.backlogs))
+        };
+        let (with_all, mut effective) = (inputs(story)?, Vec::new());
+        for ((_, mishap), without) in story.mishaps.iter().zip(story.with_fewer_mishaps()) {
+            effective.extend((inputs(&without)? != with_all).then_some(*mishap));
+        }
+        Ok(effective)
+    }
+
+    pub(crate) fn shrink(
+        &mut self,
+        mut story: Story,
+        violation: Violation,
+        simplify: fn(&Story) -> Vec<Story>,
+    ) -> Story {
+        while let Some(simpler) = simplify(&story)
+            .into_iter()
+            .find(|simpler| self.judge(simpler).violations.contains_key(&violation))
+        {
+            story = simpler;
+        }
+        story
+    }
+
+    fn describe(&mut self, story: &Story, violation: Violation) -> String {
+        match self
+            .play(story)
+            .map(|(_, judgement)| judgement.violations.get(&violation).copied())
+        {
+            Ok(Some((id, at_ms))) => format!("{story}    seen on truck {id} at {} s", (at_ms - story.start_ms) / 1000),
+            Ok(None) => format!("{story}    not reproduced"),
+            Err(error) => format!("{story}    {error:#}"),
+        }
+    }
+}
+
+impl Report {
+    /// Returns whether no seed had a violation.
+    pub fn is_clean(&self) -> bool {
+        self.kinds.is_empty()
+    }
+}
+
+impl fmt::Display for Report {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut totals = BTreeMap::<_, usize>::new();
+        for ((violation, ..), (seeds, story)) in &self.kinds {
+            writeln!(f, "{violation:?}, seeds {seeds:?}\n{story}")?;
+            *totals.entry(violation).or_default() += seeds.len();
+        }
+        writeln!(
+            f,
+            "{} of {} seeds have a violation: {totals:?}",
+            self.violating_seeds, self.seeds
+        )?;
+        writeln!(f, "Releases that no system could notice: {:?}", self.excused)?;
+        let mut unused = Mishap::catalogue();
+        let (total, least) = (unused.len(), self.effects.values().min().unwrap_or(&0));
+        writeln!(
+            f,
+            "{} of {total} mishaps took effect, each at least {least} times.",
+            self.effects.len()
+        )?;
+        unused.retain(|mishap| !self.effects.contains_key(mishap));
+        if self.seeds >= total && !unused.is_empty() {
+            writeln!(f, "Without effect: {unused:?}")?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,94 @@
+//! Derives each truck's X-ray image from the two samples.
+
+use std::collections::BTreeMap;
+use std::io::Cursor;
+
+use anyhow::{Context as _, Result};
+use portcullis_scans::noise::SeededRng;
+
+use crate::mishap::{DeviceFault, Field, FieldFault, TruckFault};
+use crate::story::Cargo;
+use crate::traffic::Record;
+
+const HONEST: &[u8] = include_bytes!("../../../docs/samples/honest.png");
+const HIDDEN: &[u8] = include_bytes!("../../../docs/samples/hidden.png");
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Picture {
+    serial: usize,
+    has_object: bool,
+    has_two_containers: bool,
+    /// Only the rows above the load remain.
+    is_cropped: bool,
+    is_dark: bool,
+}
+
+/// A cache of PNG files.
+#[derive(Debug, Default)]
+pub(crate) struct Images(BTreeMap<Picture, Vec<u8>>);
+
+impl Images {
+    pub(crate) fn file(&mut self, record: &Record) -> Result<Vec<u8>> {
+        let (shown, fault) = (record.measured(), record.fault(Field::Pixels));
+        match fault {
+            Some(FieldFault::Missing) => return Ok(Vec::new()),
+            Some(FieldFault::Unreadable) => return Ok(format!("export {} failed\n", record.serial).into_bytes()),
+            _ => {}
+        }
+        let picture = Picture {
+            serial: shown.serial,
+            has_object: shown.truck.cargo == Cargo::HiddenObject,
+            has_two_containers: shown.truck_is(TruckFault::TwoContainers),
+            is_cropped: fault == Some(FieldFault::Coarse),
+            is_dark: record.device_is(DeviceFault::Faulty),
+        };
+        if let Some(file) = self.0.get(&picture) {
+            return Ok(file.clone());
+        }
+        Ok(self.0.entry(picture).or_insert(picture.encode()?).clone())
+    }
+}
+
+fn decode_rows(file: &[u8]) -> Result<Vec<Vec<u8>>> {
+    let mut reader = png::Decoder::new(Cursor::new(file)).read_info()?;
+    let mut pixels = vec![0; reader.output_buffer_size().context("the sample is too large")?];
+    let width = reader.next_frame(&mut pixels)?.line_size;
+    Ok(pixels.chunks(width).map(<[u8]>::to_vec).collect())
+}
+
+impl Picture {
+    fn encode(self) -> Result<Vec<u8>> {
+        let mut rows = decode_rows(if self.has_object { HIDDEN } else { HONEST })?;
+        if self.has_two_containers {
+            // Each short container consists of the two ends of the long one, which spans columns 256 to 865.
+            for (row, honest) in rows.iter_mut().zip(decode_rows(HONEST)?) {
+                *row = [&honest[..406], &honest[715..873], &row[256..406], &row[715..]].concat();
+            }
+        }
+        self.add_pattern(&mut rows);
+        if self.is_cropped {
+            rows.truncate(rows.len() * 39 / 100);
+        }
+        if self.is_dark {
+            rows.iter_mut().flatten().for_each(|pixel| *pixel %= 2);
+        }
+        let mut file = Vec::new();
+        let mut encoder = png::Encoder::new(&mut file, rows[0].len() as u32, rows.len() as u32);
+        encoder.set_compression(png::Compression::Fast);
+        encoder.write_header()?.write_image_data(&rows.concat())?;
+        Ok(file)
+    }
+
+    /// Adds a faint chequered pattern, so that the image is no copy of another truck's.
+    fn add_pattern(self, rows: &mut [Vec<u8>]) {
+        let (mut rng, width, height) = (SeededRng::new(self.serial as u64, 1), rows[0].len(), rows.len() / 2);
+        let signs: [bool; 512] = std::array::from_fn(|_| rng.chance(0.5));
+        for (y, row) in rows[height / 2..][..height].iter_mut().enumerate() {
+            for (x, pixel) in row.iter_mut().enumerate() {
+                let (across, down) = (x * 64 / width, y * 32 / height);
+                let is_brighter = signs[down / 2 * 32 + across / 2] == (across % 2 == down % 2);
+                *pixel = (f32::from(*pixel) * if is_brighter { 1.03 } else { 0.97 }) as u8;
+            }
+        }
+    }
+}

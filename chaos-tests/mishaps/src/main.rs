@@ -1,0 +1,66 @@
+//! The command line of the mishap campaign.
+
+use std::io::{Write as _, stdout};
+use std::process::ExitCode;
+
+use anyhow::{Context as _, Result};
+use clap::Parser;
+use portcullis_domain::version::Version;
+use portcullis_mishaps::{Campaign, WorkloadRow, measure_workload};
+
+/// The exit code for a violation, as in the simulation.
+const VIOLATED: u8 = 12;
+
+/// Search for mishaps that turn a stop into a silent release.
+#[derive(Debug, Parser)]
+struct Args {
+    /// The first seed.
+    #[arg(long, default_value_t = 0)]
+    first_seed: u64,
+    /// The number of seeds.
+    #[arg(long, default_value_t = 200)]
+    seeds: u64,
+    /// Print the smallest story of these seeds, with timelines and cases.
+    #[arg(long, value_name = "SEED", num_args = 1.., conflicts_with = "workload")]
+    explain: Vec<u64>,
+    /// Count the officers' actions and the stopped neighbours in ordinary traffic.
+    #[arg(long)]
+    workload: bool,
+    /// The cluster version whose rules apply, from 6.
+    #[arg(long, default_value_t = Version::NEWEST.number(), value_parser = clap::value_parser!(u32).range(6..))]
+    cluster_version: u32,
+    /// Activate this deliberate bug.
+    #[cfg(feature = "mutants")]
+    #[arg(long, value_name = "NAME")]
+    mutant: Option<String>,
+}
+
+fn main() -> Result<ExitCode> {
+    let args = Args::parse();
+    let version = Version::from_number(args.cluster_version).context("--cluster-version: unknown version")?;
+    #[cfg(feature = "mutants")]
+    if let Some(name) = &args.mutant {
+        use portcullis_domain::mutant::{Mutant, activate};
+        activate(Mutant::from_name(name).context("--mutant: unknown name; see actors/domain/src/mutant.rs")?);
+    }
+    let has_passed = if args.workload {
+        let rows = measure_workload(version, args.first_seed)?;
+        rows.iter().try_for_each(|row| write!(stdout(), "{row}"))?;
+        rows.iter().all(WorkloadRow::is_within_limit)
+    } else if args.explain.is_empty() {
+        let report = Campaign::new(version)?.run(args.first_seed..args.first_seed.saturating_add(args.seeds))?;
+        write!(stdout(), "{report}")?;
+        report.is_clean()
+    } else {
+        let mut campaign = Campaign::new(version)?;
+        for &seed in &args.explain {
+            writeln!(stdout(), "{}", campaign.explain(seed)?)?;
+        }
+        !args.explain.iter().any(|&seed| campaign.violates(seed))
+    };
+    Ok(if has_passed {
+        ExitCode::SUCCESS
+    } else {
+        ExitCode::from(VIOLATED)
+    })
+}

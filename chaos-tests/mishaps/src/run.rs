@@ -1,0 +1,158 @@
+//! Plays a story on a virtual clock, and records what a terminal and an officer see.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Display;
+
+use anyhow::{Result, anyhow, bail};
+use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::id::{Digest, Timestamp};
+use portcullis_domain::inspection::{Inspection, Stage};
+use portcullis_domain::instruction::Instruction;
+use portcullis_domain::ledger::Ledger;
+use portcullis_domain::version::Version;
+use portcullis_gateway::scanner::SteppedFolder;
+use portcullis_wire::scan::decode_record;
+
+use crate::files::{configure_gateway, render};
+use crate::images::Images;
+use crate::node::{Installation, Node, one_officer_can_release};
+use crate::oracle::{Observation, Timelines};
+use crate::story::{Story, container_number};
+use crate::traffic::Traffic;
+
+/// The clock advances by the gateway's heartbeat interval for `BUSY_MS` after a delivery, and otherwise by `IDLE_TICK_MS`.
+const TICK_MS: u64 = 5_000;
+const BUSY_MS: u64 = 45_000;
+const IDLE_TICK_MS: u64 = 30_000;
+/// A run lasts this long after its last delivery, which exceeds the wait for a required record.
+const RUN_OUT_MS: u64 = 420_000;
+/// Actors that need more steps at one instant are in a loop.
+const STEPS_MAX: usize = 200;
+
+/// Plays stories, and keeps what they can share.
+pub(crate) struct Runner {
+    installation: Installation,
+    pub(crate) images: Images,
+}
+
+pub(crate) struct Run {
+    pub(crate) traffic: Traffic,
+    pub(crate) timelines: Timelines,
+    pub(crate) ledger: Ledger,
+}
+
+fn gateway_error(failure: impl Display) -> anyhow::Error {
+    anyhow!("the gateway failed: {failure}")
+}
+
+fn observe(ledger: &Ledger, case: &Inspection, now: Timestamp) -> Observation {
+    let instruction = ledger.instruction(case, now);
+    // Terminals are told that an observed container without an instruction is not stopped.
+    let may_leave = ledger.may_leave(case)
+        || instruction == Some(Instruction::Leave)
+        || (case.stage == Stage::Observed && instruction.is_none());
+    let one_officer_can_release = !may_leave && !case.is_waiting() && one_officer_can_release(ledger, case);
+    Observation {
+        may_leave,
+        one_officer_can_release,
+        advised_lane: match instruction {
+            Some(Instruction::GoToLane(lane) | Instruction::ScanAgain(lane)) => lane.map(|lane| lane.0),
+            _ => None,
+        },
+        checks_not_made: Vec::new(),
+    }
+}
+
+/// Runs the actors until they are idle, and observes the containers after each step.
+fn settle(
+    node: &mut Node<'_>,
+    story: &Story,
+    watched: &[(usize, EquipmentId)],
+    timelines: &mut Timelines,
+) -> Result<()> {
+    for _ in 0..STEPS_MAX {
+        let (before, now) = (node.driver.ledger.last_command_no(), node.driver.now);
+        let (has_worked, ledger) = (node.step(story.lanes())?, &node.driver.ledger);
+        for (id, number) in watched {
+            if let Some(case) = ledger
+                .open_inspection(number)
+                .filter(|case| !has_worked || case.version > before)
+            {
+                timelines
+                    .entry(*id)
+                    .or_default()
+                    .push((now.0, observe(ledger, case, now)));
+            }
+        }
+        if !has_worked {
+            return node.run_timers();
+        }
+    }
+    bail!("the actors never become idle")
+}
+
+impl Runner {
+    pub(crate) fn new(version: Version) -> Result<Self> {
+        Ok(Self {
+            installation: Installation::new(version)?,
+            images: Images::default(),
+        })
+    }
+
+    /// Plays a story, and records the timelines of the containers with the ids in `watched`.
+    pub(crate) fn play(&mut self, story: &Story, watched: &[usize]) -> Result<Run> {
+        let watched = watched
+            .iter()
+            .map(|id| Ok((*id, container_number(*id).parse()?)))
+            .collect::<Result<Vec<_>>>()?;
+        let traffic = Traffic::of(story);
+        let mut writes = render(story, &traffic, &mut self.images)?.into_iter().peekable();
+        // The gateway syncs its journal, which is slow on a disk.
+        let root = tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir())?;
+        let mut folders = SteppedFolder::open_all(&configure_gateway(story, root.path())?).map_err(gateway_error)?;
+        let mut node = Node::new(&mut self.installation, story)?;
+        let (mut timelines, mut changed) = (BTreeMap::new(), BTreeSet::new());
+        let (mut now_ms, mut active_ms) = (story.start_ms, story.start_ms);
+        while writes.peek().is_some() || !changed.is_empty() || now_ms < active_ms + RUN_OUT_MS {
+            node.driver.now = Timestamp(now_ms);
+            while let Some(write) = writes.next_if(|write| write.at_ms <= now_ms) {
+                node.suspicious_files
+                    .extend(write.shows_object.then(|| Digest::of(&write.bytes)));
+                match &write.scanner {
+                    Some(scanner) => write.apply(&root.path().join(scanner))?,
+                    None => node.submit_document(&write.with_header())?,
+                }
+                changed.extend(write.scanner);
+                active_ms = now_ms;
+            }
+            for (name, folder) in &mut folders {
+                let backlog = traffic
+                    .backlogs
+                    .iter()
+                    .find(|item| item.scanner == *name && item.period_ms.contains(&now_ms));
+                if backlog.is_none() && (changed.remove(name) || folder.oldest_pending_ms().is_some()) {
+                    for record in folder.poll(now_ms).map_err(gateway_error)? {
+                        node.submit_record(decode_record(record)?)?;
+                        active_ms = now_ms;
+                    }
+                }
+                let oldest_ms = backlog
+                    .map(|backlog| backlog.period_ms.start)
+                    .or(folder.oldest_pending_ms());
+                node.heartbeat(name, Timestamp(oldest_ms.unwrap_or(now_ms) - 1))?;
+            }
+            settle(&mut node, story, &watched, &mut timelines)?;
+            now_ms += if now_ms < active_ms + BUSY_MS {
+                TICK_MS
+            } else {
+                IDLE_TICK_MS
+            };
+            now_ms = writes.peek().map_or(now_ms, |next| next.at_ms.min(now_ms));
+        }
+        Ok(Run {
+            traffic,
+            timelines,
+            ledger: node.driver.ledger,
+        })
+    }
+}
