@@ -94,8 +94,10 @@ pub struct Tally {
     pub first_at_ms: Option<u64>,
     /// The time of the last entry, in milliseconds since 1970.
     pub last_at_ms: Option<u64>,
-    /// Containers announced, without the placeholders of records that have no number.
+    /// Inspections opened, including those of records that have no container number.
     pub inspections: u64,
+    /// The inspections that are of a container.
+    pub containers: u64,
     /// Selections, reselections and referrals.
     pub selections: u64,
     /// Selections with a random draw.
@@ -121,7 +123,8 @@ impl Tally {
         self.last_at_ms = Some(leaf.at.0);
         match &leaf.event {
             Event::Announced { announcement, .. } => {
-                self.inspections += u64::from(!announcement.equipment.is_placeholder())
+                self.inspections += 1;
+                self.containers += u64::from(!announcement.equipment.is_placeholder());
             }
             Event::Selected { selection, .. } => {
                 self.selections += 1;

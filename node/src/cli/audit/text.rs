@@ -68,6 +68,7 @@ pub(super) fn event_counts(tally: &Tally) -> Vec<(&'static str, String)> {
     let counts = [
         ("entries", tally.entries),
         ("inspections", tally.inspections),
+        ("containers", tally.containers),
         ("selections", tally.selections),
         ("random draws", tally.draws),
         ("recommendations", tally.conclusions),
