@@ -149,7 +149,8 @@ impl Vehicle<'_> {
             .any(|sighting| sighting.record.is_some_and(|(_, own)| own == id))
     }
 
-    /// Whether the devices disagree about which of two vehicles passed first, as after a step of one's clock.
+    /// Whether a device saw two vehicles in another order than their first sightings suggest, as after a step of a
+    /// clock or with a time that lacks its seconds.
     pub(crate) fn is_swapped_with(&self, other: &Self) -> bool {
         let precedes = |first: &Self, second: &Self| {
             first.0.iter().any(|one| {
@@ -159,7 +160,9 @@ impl Vehicle<'_> {
                     .any(|item| item.scanner() == one.scanner() && one.during.until < item.during.from)
             })
         };
-        !std::ptr::eq(self, other) && precedes(self, other) && precedes(other, self)
+        let is_listed_too_late =
+            |first: &Self, second: &Self| second.first_seen() <= first.first_seen() && precedes(first, second);
+        !std::ptr::eq(self, other) && (is_listed_too_late(self, other) || is_listed_too_late(other, self))
     }
 
     /// `None` stands for the lane's live devices.

@@ -523,3 +523,16 @@ fn policy_needs_as_many_officers_for_a_possible_owner_as_for_the_image() {
         },
     );
 }
+
+#[test]
+fn time_without_seconds_does_not_give_an_alarm_to_the_previous_truck() {
+    let records: [Record<'_>; 6] = [
+        (Radiation, &[], 0, lasting(8, clean())),
+        (Ocr, &[OTHER_CONTAINER], 5, clean()),
+        (Radiography, &[OTHER_CONTAINER], 10, clean()),
+        (Radiation, &[], 40, source()),
+        (Ocr, &[CONTAINER], 45, clean()),
+        (Radiography, &[CONTAINER], 0, lasting(60, clean())),
+    ];
+    check(false, &records, |site| assert!(has_radiation_alarm(site, CONTAINER)));
+}
