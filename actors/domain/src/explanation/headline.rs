@@ -141,7 +141,8 @@ pub fn headline(case: &Inspection, explanation: Option<&Explanation>, audience: 
         audience == HeadlineAudience::Customs && case.image_reviews.iter().any(|item| item.is_adverse());
     let cause = cause
         .filter(|item| flagged || !has_adverse_review || item.opaque_percent.is_some() || !item.nuclides.is_empty());
-    let mut not_made = if flagged || has_adverse_review {
+    // Earlier decisions keep the headline that they had.
+    let mut not_made = if flagged || has_adverse_review || case.predates_checks() {
         Vec::new()
     } else {
         case.checks_not_made()
