@@ -31,8 +31,8 @@ struct Visit {
     has_find: bool,
     examined: bool,
     rescan_ordered: bool,
-    /// The conclusion lacks a required sensor, and no later scan has supplied it.
-    lacks_check: bool,
+    /// The required sensors that the conclusion lacks, until a later scan has supplied them.
+    missing_sensors: Vec<Modality>,
     seized: bool,
     has_unread_text: bool,
     /// The fields of the findings that suspend the release.
@@ -119,7 +119,7 @@ impl GateAudit {
                 } = event
                 {
                     visit.has_find_on_same_bill = false;
-                    visit.lacks_check = false;
+                    visit.missing_sensors.clear();
                     visit.scans.values_mut().for_each(|suspicious| *suspicious = false);
                 }
                 if let Event::Adjudicated { ruling, .. } | Event::Ruled { ruling, .. } = event {
@@ -179,7 +179,7 @@ impl Visit {
             Event::RescanOrdered { .. } => self.rescan_ordered = true,
             Event::EvidenceCompleted { released, .. } => {
                 self.rescan_ordered = false;
-                self.lacks_check = false;
+                self.missing_sensors.clear();
                 return released.then_some(ReleasedBy::System);
             }
             Event::EvidenceRecorded { evidence, .. } if !self.exercise => {
@@ -218,7 +218,8 @@ impl Visit {
                 return released.then_some(ReleasedBy::System);
             }
             Event::Concluded { verdict, .. } => {
-                self.lacks_check = verdict.gaps.iter().any(|gap| gap.required);
+                let required = verdict.gaps.iter().filter(|gap| gap.required);
+                self.missing_sensors = required.map(|gap| gap.modality).collect();
                 let is_nuclear = |reason: &Reason| {
                     matches!(
                         reason,
@@ -267,6 +268,10 @@ impl Visit {
 
     fn unmet_condition(&self, released_by: ReleasedBy) -> Option<&'static str> {
         let unreviewed = released_by == ReleasedBy::System;
+        let lacks_check = self
+            .missing_sensors
+            .iter()
+            .any(|sensor| !self.examined || *sensor == Modality::Radiation);
         let conditions = [
             (self.seized, "although it is seized"),
             (!self.doubts.is_empty() && unreviewed, "while its release is in doubt"),
@@ -300,7 +305,7 @@ impl Visit {
                 "before its rescan, without two officers",
             ),
             (
-                self.lacks_check && !self.examined && released_by != ReleasedBy::TwoOfficers,
+                lacks_check && released_by != ReleasedBy::TwoOfficers,
                 "with a required check not made, without two officers",
             ),
             (self.unannounced, "although no document has named it"),

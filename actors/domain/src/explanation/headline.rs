@@ -4,7 +4,9 @@
 use super::decisive::Cause;
 use super::{Explanation, english};
 use crate::checks::CheckKind;
+use crate::evidence::Modality;
 use crate::examination::Find;
+use crate::finding::FindingCode;
 use crate::fusion::Reason;
 use crate::image_review::ImageVerdict;
 use crate::inspection::{Inspection, Ruling, Stage};
@@ -135,6 +137,7 @@ pub fn headline(case: &Inspection, explanation: Option<&Explanation>, audience: 
         Some(explanation) => explanation.cause.clone(),
         None => Cause::from_verdict(verdict, &[], &[], None),
     });
+    let cause = cause.map(|cause| with_inherited_alarm(case, cause));
     let flagged = cause.as_ref().is_some_and(|item| item.reason != Reason::NothingAgainst);
     // If an image analyst objected to the scan, omit a cause that would only say "No risk indicators".
     let has_adverse_review =
@@ -211,6 +214,38 @@ impl Headline {
             .trim_end()
             .to_owned()
     }
+}
+
+/// Makes the radiation alarm of an open notice the leading reason, unless `cause` is already about radiation.
+fn with_inherited_alarm(case: &Inspection, mut cause: Cause) -> Cause {
+    let shows_radiation = matches!(
+        cause.reason,
+        Reason::Found {
+            code: FindingCode::AlarmNearby,
+            ..
+        }
+    ) || cause
+        .decisive
+        .as_ref()
+        .is_some_and(|item| item.modality == Modality::Radiation);
+    if shows_radiation {
+        return cause;
+    }
+    // Notices from before cluster version 7 have no facts, and their cases keep the headline that they had.
+    let mut notices = case.scans.iter().filter(|item| {
+        item.suspicion > Tier::Release
+            && item.scan.is_notice()
+            && item.scan.findings.iter().any(|finding| finding.facts.is_some())
+    });
+    if let Some(alarm) = notices.find_map(|notice| case.radiation_findings(notice).into_iter().next()) {
+        if let Some(family) = cause.family() {
+            cause.also.insert(0, family);
+        }
+        let (code, tier) = (alarm.code, cause.reason.tier().max(Tier::Review));
+        cause.reason = Reason::Found { code, tier };
+        cause.decisive = None;
+    }
+    cause
 }
 
 fn last_ruling(case: &Inspection) -> Option<Ruling> {

@@ -255,9 +255,12 @@ impl Inspection {
             return false;
         }
         let measurements = Measurements::of(self, Some(policy));
-        let mut checks = measurements.sensors().map(|sensor| measurements.coverage(sensor));
+        let mut checks = measurements
+            .sensors()
+            .filter(|sensor| !self.is_replaced_by_examination(*sensor))
+            .map(|sensor| measurements.coverage(sensor));
         self.has_open_gaps()
-            || self.has_number_conflict()
+            || (self.has_number_conflict() && !self.is_replaced_by_examination(Modality::Ocr))
             || checks.any(|check| check.required && check.is_missed_by_lane())
     }
 

@@ -117,19 +117,24 @@ impl Inspection {
 
     /// Returns whether the conclusion lacked a required sensor, and no scan, examination or waiver has made up for it.
     pub(crate) fn has_open_gaps(&self) -> bool {
-        self.required_gaps().next().is_some()
+        self.required_gaps()
+            .any(|sensor| !self.is_replaced_by_examination(sensor))
             && self.visit.lane_work.completion.is_none()
             && self.must_complete_checks()
     }
 
-    /// Returns whether the container is stopped after its conclusion, and neither an examination nor a release by
-    /// officers replaces its checks.
+    /// Returns whether an examination has made up for the check by `sensor`. An examination measures no radiation.
+    pub(super) fn is_replaced_by_examination(&self, sensor: Modality) -> bool {
+        sensor != Modality::Radiation && !self.targeting.examinations.is_empty()
+    }
+
+    /// Returns whether the container is stopped after its conclusion, and no release by officers has waived its checks.
     pub(super) fn must_complete_checks(&self) -> bool {
         let Some(conclusion) = self.conclusion.as_ref().filter(|_| !self.is_exercise()) else {
             return false;
         };
         let last_ruling = self.adjudications.last();
         let is_waived = last_ruling.is_some_and(|last| last.ruling == Ruling::Release && last.at > conclusion.at);
-        matches!(self.stage, Stage::UnderReview | Stage::Held) && self.targeting.examinations.is_empty() && !is_waived
+        matches!(self.stage, Stage::UnderReview | Stage::Held) && !is_waived
     }
 }

@@ -176,6 +176,71 @@ fn one_officer_decides_about_a_dense_load() {
 }
 
 #[test]
+fn a_policy_can_require_two_officers_for_a_dense_load() {
+    for (otherwise, takes_two) in [(Tier::Review, false), (Tier::Exam, true)] {
+        let mut port = port(Version::NEWEST, None);
+        let mut policy = Policy::clone(port.ledger.policy().unwrap().1);
+        policy.required[0].otherwise = otherwise;
+        policy.two_officers = vec![FourEyesRule::RELEASE_DESPITE_EXAM];
+        port.adopt(policy);
+        declare(&mut port, CONTAINER, "M");
+        scan(&mut port, 1, CONTAINER, SHIELDED);
+        run_pipeline(&mut port, CONTAINER);
+        port.release("ana", CONTAINER, false).unwrap();
+        if takes_two {
+            assert_eq!(port.stage(CONTAINER), Stage::Held);
+            port.release("ben", CONTAINER, false).unwrap();
+        }
+        assert_eq!(port.stage(CONTAINER), Stage::Released);
+    }
+}
+
+#[test]
+fn an_examination_replaces_the_image_but_not_the_radiation_check() {
+    for (sensor, is_rescanned, takes_two) in [
+        (Radiography, false, false),
+        (Radiation, false, true),
+        (Radiation, true, false),
+    ] {
+        for_each_transport(ALL_TRANSPORTS, |site| {
+            site.all_records_numbered = true;
+            site.change_policy(|policy| policy.image_review = None);
+            site.declare_default_cargo(CONTAINER);
+            drive_and_wait(site, without(sensor));
+            site.refer(CONTAINER, Channel::Examination).unwrap();
+            site.examine(CONTAINER, false).unwrap();
+            if is_rescanned {
+                site.refer(CONTAINER, Channel::Scan).unwrap();
+                site.drive(CONTAINER);
+            }
+            site.release("ana", CONTAINER, false).unwrap();
+            if takes_two {
+                assert_eq!(release_blockers(site, CONTAINER), [Blocker::MissingEvidence]);
+                site.release("ben", CONTAINER, false).unwrap();
+            }
+            assert!(site.may_leave(CONTAINER), "{sensor}, rescanned: {is_rescanned}");
+        });
+    }
+}
+
+#[test]
+fn the_headline_of_a_queued_container_shows_an_inherited_radiation_alarm() {
+    let mut site = Site::without_image_review();
+    site.declare_default_cargo(CONTAINER);
+    let now = site.now;
+    let source = Load {
+        has_radiation_source: true,
+        ..Load::default()
+    };
+    site.write_record(Radiation, &[MISREAD], now, source);
+    assert_eq!(site.stage(CONTAINER), Stage::Queued);
+    assert_eq!(
+        headline(&site.case(CONTAINER), None, HeadlineAudience::Customs).reason(),
+        "A gamma alarm is not explained by a harmless nuclide or by the declared goods."
+    );
+}
+
+#[test]
 fn a_rescan_after_an_unreadable_image_waits_for_the_weighing() {
     for is_image_defective in [false, true] {
         let mut site = Site::new(Transport::Files);

@@ -147,6 +147,8 @@ fn an_examination_replaces_the_scan_only_while_no_lane_can_scan() {
         );
         site.examine(CONTAINER, false).unwrap();
         site.release("ana", CONTAINER, false).unwrap();
+        assert!(!site.may_leave(CONTAINER), "the policy also requires the portal");
+        site.release("ben", CONTAINER, false).unwrap();
         assert!(site.may_leave(CONTAINER));
     });
 }
