@@ -15,9 +15,10 @@ use portcullis_domain::ledger::Ledger;
 use portcullis_domain::reading::{DetectorMaterial, ReadingContent, SourceDocument};
 use portcullis_domain::scan::{FINDINGS_MAX, FileKind, PassTiming, Scan};
 use portcullis_domain::version::Rule;
-use portcullis_domain::{detail, mutant};
+use portcullis_domain::{detail, manifest, mutant};
 
 use crate::device_file::{self, DeviceFile};
+use crate::recording::Recording;
 use crate::subject::SensorResult;
 
 /// The plausible background of a portal's best plastic panel, in counts/s. Recorded panels have about 400.
@@ -96,20 +97,9 @@ pub fn inspect_files(scan: &mut Scan, files: &[(usize, FileKind, &[u8])], ledger
                 span.before_ms = span.before_ms.max(time.duration_ms);
             }
         }
-        let status = record.status;
-        let alarm = (status.has_gamma_alarm || status.has_other_alarm).then(|| detail!("portal-reports-alarm"));
-        let alarm_code = if status.has_other_alarm {
-            FindingCode::PortalAlarm
-        } else {
-            FindingCode::PortalGammaAlarm
-        };
-        for (code, detail) in [
-            (FindingCode::DeviceFault, portal_fault(&record, background.as_ref())),
-            (FindingCode::NeutronAlarm, neutron_burst(&record, background.as_ref())),
-            (alarm_code, alarm),
-        ] {
-            if let Some(detail) = detail.filter(|_| scan.findings.iter().all(|known| known.code != code)) {
-                scan.findings.insert(0, Finding::typed(code, "device", detail));
+        for finding in portal_findings(&record, background.as_ref()) {
+            if scan.findings.iter().all(|known| known.code != finding.code) {
+                scan.findings.insert(0, finding);
             }
         }
     }
@@ -126,6 +116,40 @@ pub fn inspect_files(scan: &mut Scan, files: &[(usize, FileKind, &[u8])], ledger
         scan.findings.retain(|item| item.code != FindingCode::DeviceFault)
     );
     scan.findings.truncate(FINDINGS_MAX);
+}
+
+impl Recording {
+    /// Adds the portal's own alarms and faults to the pass's document, where a live portal reports them. The recording
+    /// must have been read from `pass_file` and `background_file`.
+    pub fn add_portal_findings(&mut self, pass_file: &[u8], background_file: Option<&[u8]>) {
+        let (Some(record), Some(document)) = (read_counts(pass_file), self.documents.last_mut()) else {
+            return;
+        };
+        for finding in portal_findings(&record, background_file.and_then(read_counts).as_ref()) {
+            // Readings carry plain text, and these details have no legacy wording.
+            let finding = Finding::new(finding.code, finding.field, finding.detail);
+            document.findings.insert(0, finding);
+        }
+        document.findings.truncate(manifest::FINDINGS_MAX);
+    }
+}
+
+fn portal_findings(record: &RadiationRecord, separate_background: Option<&RadiationRecord>) -> Vec<Finding> {
+    let status = record.status;
+    let alarm = (status.has_gamma_alarm || status.has_other_alarm).then(|| detail!("portal-reports-alarm"));
+    let alarm_code = if status.has_other_alarm {
+        FindingCode::PortalAlarm
+    } else {
+        FindingCode::PortalGammaAlarm
+    };
+    [
+        (FindingCode::DeviceFault, portal_fault(record, separate_background)),
+        (FindingCode::NeutronAlarm, neutron_burst(record, separate_background)),
+        (alarm_code, alarm),
+    ]
+    .into_iter()
+    .filter_map(|(code, detail)| Some(Finding::typed(code, "device", detail?)))
+    .collect()
 }
 
 fn payload_kg(bytes: &[u8]) -> Option<u32> {

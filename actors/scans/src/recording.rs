@@ -379,6 +379,41 @@ mod tests {
     }
 
     #[test]
+    fn portal_alarms_and_faults_become_findings_of_the_pass() {
+        use FindingCode::{DeviceFault, PortalAlarm, PortalGammaAlarm};
+        let sample = measurement("Foreground", 1, 0.0, 1);
+        let alarm = |kind| {
+            let alarm = format!("<RadAlarm><RadAlarmCategoryCode>{kind}</RadAlarmCategoryCode></RadAlarm>");
+            format!("{sample}<AnalysisResults>{alarm}</AnalysisResults>")
+        };
+        let fault = |parent, severity| {
+            let state = format!(
+                "<{parent}><Fault><FaultCodeValue>7</FaultCodeValue><FaultDescription>Voltage</FaultDescription>\
+                 <FaultSeverityCode>{severity}</FaultSeverityCode></Fault></{parent}></RadMeasurement>"
+            );
+            sample.replace("</RadMeasurement>", &state)
+        };
+        let high_background = record(&[measurement("Background", 300, 10_000.0, 1)]);
+        for (xml, background, expected) in [
+            (alarm("Gamma"), None, Some(PortalGammaAlarm)),
+            (alarm("Neutron"), None, Some(PortalAlarm)),
+            (fault("RadInstrumentState", "Fatal"), None, Some(DeviceFault)),
+            (fault("RadDetectorState", "Error"), None, Some(DeviceFault)),
+            (fault("RadDetectorState", "Warning"), None, None),
+            // Stuck counts, and counts far below the background.
+            (sample.repeat(12), None, Some(DeviceFault)),
+            (sample.clone(), Some(high_background.as_slice()), Some(DeviceFault)),
+        ] {
+            let file = record(std::slice::from_ref(&xml));
+            let mut recording = Recording::read(&file).unwrap();
+            recording.documents[0].findings.clear();
+            recording.add_portal_findings(&file, background);
+            let codes = recording.documents[0].findings.iter().map(|finding| finding.code);
+            assert_eq!(Vec::from_iter(codes), expected.as_slice(), "{xml}");
+        }
+    }
+
+    #[test]
     fn detects_gamma_and_neutron_sources_with_embedded_or_separate_background() {
         let background = measurement("Background", 300, 0.0, 1);
         let scan = measurement("Foreground", 60, 400.0, 20);

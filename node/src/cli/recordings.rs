@@ -47,16 +47,19 @@ impl FromStr for PixelSize {
 
 /// Reads a radiation portal recording, optionally taking the background from a separate file.
 pub(super) fn read_portal(pass_file: &Path, background: Option<&Path>) -> Result<Recording, Failure> {
-    let recording = parse_file(pass_file, Recording::read)?;
-    match background {
-        Some(file) => parse_file(file, |bytes| recording.with_background(Background::read(bytes)?)),
-        None => Ok(recording),
+    let (mut recording, pass_bytes) = parse_file(pass_file, Recording::read)?;
+    let mut background_bytes = None;
+    if let Some(file) = background {
+        let (combined, bytes) = parse_file(file, |bytes| recording.with_background(Background::read(bytes)?))?;
+        (recording, background_bytes) = (combined, Some(bytes));
     }
+    recording.add_portal_findings(&pass_bytes, background_bytes.as_deref());
+    Ok(recording)
 }
 
 /// Reads an X-ray image. `size_type` is the container's ISO 6346 size-type code, or empty if unknown.
 pub(super) fn read_image(file: &Path, size_type: &str, pixel: Option<PixelSize>) -> Result<Image, Failure> {
-    let scan = parse_file(file, Scan::read)?;
+    let (scan, _) = parse_file(file, Scan::read_requiring_floor)?;
     let geometry = Geometry {
         size_type: (!size_type.is_empty()).then(|| size_type.to_owned()),
         column_um: pixel.map(|pixel| pixel.width_um),
@@ -86,10 +89,15 @@ pub(super) fn parse_size_type(text: &str) -> Result<String, String> {
     }
 }
 
-fn parse_file<T, E: Error + 'static>(file: &Path, parse: impl FnOnce(&[u8]) -> Result<T, E>) -> Result<T, Failure> {
+/// Returns the parsed value and the file's content.
+fn parse_file<T, E: Error + 'static>(
+    file: &Path,
+    parse: impl FnOnce(&[u8]) -> Result<T, E>,
+) -> Result<(T, Vec<u8>), Failure> {
     let bytes =
         input_file::read(file).map_err(|error| files::failure(file, format!("cannot read the file: {error}")))?;
-    parse(&bytes).map_err(|error| files::failure(file, error_chain(&error)))
+    let parsed = parse(&bytes).map_err(|error| files::failure(file, error_chain(&error)))?;
+    Ok((parsed, bytes))
 }
 
 #[cfg(test)]

@@ -11,10 +11,12 @@ use portcullis_detectors::declaration::{self, DeclaredContainer};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::{Actor, Event, Leaf};
 use portcullis_domain::evidence::Modality;
-use portcullis_domain::finding::Finding;
+use portcullis_domain::finding::{Finding, FindingCode};
+use portcullis_domain::fusion::Reason;
 use portcullis_domain::id::{CommandNo, EntryNo, InspectionNo, PassNo, Timestamp};
 use portcullis_domain::inspection::{Conclusion, Inspection, RecordedEvidence, Stage};
 use portcullis_domain::manifest::Announcement;
+use portcullis_domain::policy::Tier;
 use portcullis_domain::rebuilding::open_inspection;
 use portcullis_learning::screening::{self, Screening, ScreeningInput};
 use portcullis_proto::v1;
@@ -101,7 +103,8 @@ pub(super) fn run(output: &mut Output, args: &ScreenArgs) -> Result<Exit, Failur
         .server
         .connect_for_models(&Vec::from_iter(needed_algorithms.map(|external| external.model)))?;
     let scorer = server.as_ref().map(|server| server as &dyn Scorer);
-    let screened = screening::screen_with_scorer(&policy, &models, scorer, &container, Timestamp(now));
+    let mut screened = screening::screen_with_scorer(&policy, &models, scorer, &container, Timestamp(now));
+    review_radiation_alarm(&container, &mut screened);
     // If the image shows two containers, `pair` has the recommended tier of each.
     let pair_tiers = screened.pair.map(|tiers| tiers.map(|tier| tier.as_str()));
     summary_rows.extend(pair_tiers.map(|[left, right]| ("two containers", format!("left: {left}, right: {right}"))));
@@ -156,6 +159,27 @@ pub(super) fn run(output: &mut Output, args: &ScreenArgs) -> Result<Exit, Failur
         |layout| render_result(&case, &summary_rows, &screened.not_checked, args.full, layout),
     )?;
     Ok(Exit::Ok)
+}
+
+/// Replaces a release by a review if there is a radiation alarm, as the ledger does under every policy. Fusion alone
+/// ignores a portal's own alarm.
+fn review_radiation_alarm(input: &ScreeningInput, screened: &mut Screening) {
+    use FindingCode::{NeutronAlarm, PortalAlarm, PortalGammaAlarm};
+    let findings = screened.evidence.iter().flat_map(|evidence| &evidence.findings);
+    let alarm = findings
+        .map(|item| item.finding.code)
+        .find(|code| matches!(code, NeutronAlarm | PortalAlarm | PortalGammaAlarm));
+    // The declared goods may explain a gamma alarm.
+    if let Some(code) = alarm
+        && as_visit(input, Vec::new(), screened).is_some_and(|visit| visit.radiation_alarm().is_some())
+    {
+        let tier = Tier::Review;
+        screened.pair = screened.pair.map(|tiers| tiers.map(|own| own.max(tier)));
+        if screened.verdict.tier == Tier::Release {
+            screened.verdict.tier = tier;
+            screened.verdict.reasons = vec![Reason::Found { code, tier }];
+        }
+    }
 }
 
 /// Returns the visit that a lane would have recorded for these files.

@@ -104,6 +104,28 @@ async fn compliant_samples_are_released_and_missing_sensors_are_listed() {
 }
 
 #[tokio::test]
+async fn a_portals_own_alarm_or_fault_prevents_a_release() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = path_string(folder.path().join("pass.n42"));
+    let quiet = std::fs::read_to_string(sample("quiet.n42")).unwrap();
+    let alarm = |kind: &str| format!("<RadAlarm><RadAlarmCategoryCode>{kind}</RadAlarmCategoryCode></RadAlarm>");
+    let fault = |kind: &str| format!("<Fault><FaultSeverityCode>{kind}</FaultSeverityCode></Fault>");
+    for (xml, tier, state) in [
+        (alarm("Gamma"), "review", "failed"),
+        (alarm("Neutron"), "review", "failed"),
+        (fault("Error"), "review", "not_made"),
+        (fault("Warning"), "release", "passed"),
+    ] {
+        let end = "</RadInstrumentData>";
+        std::fs::write(&file, quiet.replace(end, &format!("{xml}{end}"))).unwrap();
+        let screened = screen(&["--n42", &file]).await;
+        let checks = screened["inspection"]["checks"].as_array().unwrap();
+        let check = checks.iter().find(|check| check["name"] == "radiation").unwrap();
+        assert_eq!([&screened["tier"], &check["state"]], [tier, state], "{xml}");
+    }
+}
+
+#[tokio::test]
 async fn html_report_shows_image_and_spectrum_and_escapes_declared_text() {
     let folder = tempfile::tempdir().unwrap();
     let [declaration, report] = ["declaration.xml", "case.html"].map(|name| path_string(folder.path().join(name)));

@@ -453,16 +453,21 @@ fn real_scans_decode_to_the_pinned_pixels() {
     );
 }
 
-fn top_of(file: &[u8], percent: u32) -> Originals {
+fn top_of(file: &[u8], percent: u32) -> Vec<u8> {
     let image = decode_grey(file);
     let top = imageops::crop_imm(&image, 0, 0, image.width(), image.height() * percent / 100).to_image();
-    read_images(&[&encoded(top, ImageFormat::Tiff)], ImageSetup::default())
+    encoded(top, ImageFormat::Tiff)
 }
 
 #[test]
 fn image_without_the_floor_is_inconclusive() {
     for (percent, is_cropped) in [(39, true), (60, true), (95, false), (100, false)] {
-        let originals = top_of(&sample_file("honest.png"), percent);
+        let file = top_of(&sample_file("honest.png"), percent);
+        let originals = read_images(&[&file], ImageSetup::default());
+        assert_eq!(
+            Scan::read_requiring_floor(&file).unwrap().prelude(),
+            originals.images[0].scan.prelude()
+        );
         assert_eq!(
             originals.images[0].defect(),
             is_cropped.then_some(&Defect::MissingFloor),
@@ -490,7 +495,8 @@ fn real_scans_show_their_floor_unless_cropped() {
                 .all(|image| image.defect() != Some(&Defect::MissingFloor)),
             "{index}"
         );
-        missed.extend(top_of(file, 55).findings.is_empty().then_some(index));
+        let top = read_images(&[&top_of(file, 55)], ImageSetup::default());
+        missed.extend(top.findings.is_empty().then_some(index));
     }
     assert_eq!(missed, [0_usize; 0]);
 }

@@ -7,7 +7,7 @@ use portcullis_detectors::Trajectory;
 use portcullis_detectors::radiography::Corners;
 use portcullis_domain::reading::TRANSMISSION_FULL;
 
-use super::{Defect, Geometry, OutlineCache, Scan};
+use super::{Defect, Geometry, OutlineCache, Scan, ScanError};
 
 /// The walls of an empty container transmit less than this.
 const AIR_TRANSMISSION_MIN: f64 = 0.96;
@@ -16,6 +16,16 @@ const AIR_SHARE_MIN: f64 = 0.04;
 const CHASSIS_TRANSMISSION_MAX: f64 = 0.7;
 
 impl Scan {
+    /// Like [`Self::read`], but an image that ends above the container's floor is also inconclusive.
+    ///
+    /// # Errors
+    /// Fails if [`Self::read`] does.
+    pub fn read_requiring_floor(file: &[u8]) -> Result<Self, ScanError> {
+        let mut scan = Self::read(file)?;
+        scan.require_floor(file, &OutlineCache::default());
+        Ok(scan)
+    }
+
     /// Marks the image as defective unless it shows air under a container, or a chassis that extends beyond one. The
     /// scan must have been read from `file`.
     pub(crate) fn require_floor(&mut self, file: &[u8], outlines: &OutlineCache) {

@@ -14,6 +14,7 @@ use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::{DeviceId, LaneId};
 use portcullis_domain::reading::ReadingContent;
+use portcullis_domain::version::{Rule, Version};
 use portcullis_proto::v1;
 use portcullis_proto::v1::get_inspection_request::Target;
 use portcullis_wire::vocabulary::encode_modality;
@@ -146,7 +147,13 @@ pub(super) async fn replay(cluster: &Cluster, output: &mut Output, args: ReplayA
     let case = fetch_scannable_inspection(cluster, &equipment).await?;
 
     let mut inputs = Vec::new();
-    if let Some((recording, device)) = portal {
+    if let Some((mut recording, device)) = portal {
+        if cluster.status().await?.cluster_version < Rule::DevicesProveHealth.since().number() {
+            // Older nodes refuse a reading with the codes for a portal's own alarms and faults.
+            for finding in recording.documents.iter_mut().flat_map(|file| &mut file.findings) {
+                finding.code = finding.code.downgrade_to(Version::V6);
+            }
+        }
         let background = match (&args.background, &recording.background) {
             (Some(path), _) => format!("from {}", path.display()),
             (None, Some(_)) => "from the same file".to_owned(),
