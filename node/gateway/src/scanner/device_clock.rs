@@ -92,6 +92,8 @@ pub(super) struct DeviceClock {
     has_stated_times: bool,
     /// Whether the latest record was late for a reason other than the clock.
     has_backlog: bool,
+    /// The latest corrected time among the records of the last poll that had any.
+    previous_record_ms: Option<i64>,
     /// The offset and its uncertainty for each pending scan, fixed when the scan is first seen.
     corrections: BTreeMap<Vec<Fingerprint>, (i64, TimeSpan)>,
 }
@@ -219,11 +221,19 @@ impl DeviceClock {
             self.report_and_save(&scanner.name);
         }
 
+        let mut latest_record_ms = None;
         for (group, stamp) in new {
             let offset_ms = self.offset_of(stamp, latest, now_ms);
-            let doubt = self.uncertainty(offset_ms, (group, stamp), now_ms, &peers);
+            let mut doubt = self.uncertainty(offset_ms, (group, stamp), now_ms, &peers);
+            if is_stated(&stamp) {
+                doubt.after_ms = doubt
+                    .after_ms
+                    .max(self.backward_step_ms(offset_ms, (group, stamp), now_ms));
+                latest_record_ms = latest_record_ms.max(Some(stamp.stated_ms - offset_ms));
+            }
             known.insert(group.fingerprints(), (offset_ms, doubt));
         }
+        self.previous_record_ms = latest_record_ms.or(self.previous_record_ms);
         for group in groups {
             let (offset_ms, doubt) = known.get(&group.fingerprints()).copied().unwrap_or_default();
             self.corrections.insert(group.fingerprints(), (offset_ms, doubt));
@@ -372,6 +382,19 @@ impl DeviceClock {
         TimeSpan {
             before_ms: error_ms.max(-stated_ms) as u32,
             after_ms: stated_ms.max(0) as u32,
+        }
+    }
+
+    /// Returns how far the clock may have been set back, if an unnumbered record is older than the previous one. The
+    /// order of their times would give each record to the other's truck.
+    fn backward_step_ms(&self, offset_ms: i64, (group, stamp): (&ScanGroup, Stamp), now_ms: i64) -> u32 {
+        let corrected_ms = stamp.stated_ms - offset_ms;
+        let lag_ms = self.written_ms(stamp, now_ms) - corrected_ms;
+        let is_out_of_order = self.previous_record_ms > Some(corrected_ms) && group.record.containers.is_empty();
+        // A longer lag is a late record, or takes the record away from both trucks.
+        match is_out_of_order && (0..=WRITE_DELAY_MAX_MS).contains(&lag_ms) {
+            true => lag_ms as u32,
+            false => 0,
         }
     }
 

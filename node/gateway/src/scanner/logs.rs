@@ -102,8 +102,10 @@ fn edges(file: &File, start: u64, end: u64) -> io::Result<[Vec<u8>; 2]> {
     Ok([read_at(file, start, length)?, read_at(file, end - length, length)?])
 }
 
-/// Returns whether `copy` is named like `tickets.csv.1` or `tickets.csv-20260301` for the log `tickets.csv`.
+/// Returns whether `copy` is named like `tickets.csv.1` or `tickets.csv-20260301` for the log `tickets.csv`. Either may
+/// have moved to another directory.
 fn is_rotated_copy(copy: &str, log: &str) -> bool {
+    let [copy, log] = [copy, log].map(|path| path.rsplit_once('/').map_or(path, |(_, name)| name));
     copy.strip_prefix(log)
         .is_some_and(|suffix| suffix.starts_with(['.', '-', '_']))
 }
@@ -296,8 +298,13 @@ impl Logs {
         self.non_logs
             .retain(|name, key| listing.get(name).is_some_and(|entry| entry.fingerprint == *key));
         let mut failure = None;
-        for entry in listing.values().filter(|entry| is_new(entry) && may_be_log(entry)) {
-            let is_current = self.tails.get(&entry.name).is_some_and(|tail| tail.is_current(entry));
+        let entries = Vec::from_iter(listing.values().filter(|entry| is_new(entry) && may_be_log(entry)));
+        // The second round reads a table that needed the header of its rotated copy.
+        for (index, &entry) in entries.iter().chain(&entries).enumerate() {
+            let is_current = self
+                .tails
+                .get(&entry.name)
+                .is_some_and(|tail| index >= entries.len() || tail.is_current(entry));
             if is_current || self.non_logs.contains_key(&entry.name) {
                 continue;
             }
@@ -344,7 +351,7 @@ impl Logs {
             };
             let tail = Tail::start(&file, entry, scanner, self.tails.get(name).or_else(rotated))?;
             if tail.is_some() {
-                // The next poll reads the table that continues this one.
+                // The table that continues this one can now be read.
                 self.non_logs.retain(|other, _| !is_rotated_copy(name, other));
             }
             self.remove_tail(name);

@@ -5,6 +5,7 @@
 //! Here, an invalid row never affects other rows.
 
 use portcullis_documents::tree::{Node, Path};
+use portcullis_domain::detail;
 
 use super::{LogRecord, record_id};
 use crate::record::{Mapping, Record, container_numbers_in};
@@ -12,6 +13,8 @@ use crate::record::{Mapping, Record, container_numbers_in};
 const SEPARATORS: [char; 4] = [',', ';', '\t', '|'];
 /// A row that reaches this length with an unclosed quote is reported as malformed.
 const PARTIAL_ROW_BYTES_MAX: usize = 4096;
+/// Two trucks in a row can weigh the same. This many equal weighings mean that the weighbridge is stuck.
+const STUCK_WEIGHINGS: u32 = 3;
 /// Words that label a row of sums, in lower case.
 const TOTAL_WORDS: [&str; 14] = [
     "total",
@@ -40,6 +43,8 @@ pub(super) struct CsvLog {
     /// The text that identifies the previous row (see `add_record`), and how many rows directly before it had the same
     /// text. The count gives repeated rows distinct ids.
     previous: (String, u64),
+    /// The latest gross mass as written, and the number of consecutive tickets that have it.
+    gross_mass: (String, u32),
     finished: Vec<LogRecord>,
     /// Whether the next line is the first of a file that has inherited its header.
     is_restarted: bool,
@@ -146,6 +151,7 @@ impl CsvLog {
             },
             is_restarted: false,
             header: None,
+            gross_mass: (String::new(), 0),
             partial_row: None,
             previous: (String::new(), 0),
             finished: Vec::new(),
@@ -248,6 +254,10 @@ impl CsvLog {
         };
         let empty_row_problem = || "the mapped columns of the row are empty; check the device's export".to_owned();
         let unmatched_paths = row.as_ref().ok().map(|row| mapping.unmatched_paths(row));
+        let gross_mass = row
+            .as_ref()
+            .ok()
+            .and_then(|row| Some(mapping.gross_mass.as_ref()?.first_text(row)?.to_owned()));
         let record = row.and_then(|row| mapping.apply(&row).ok_or_else(empty_row_problem));
         let mut record = Record {
             unmatched_paths,
@@ -261,6 +271,16 @@ impl CsvLog {
         };
         if record.has_missing_or_invalid_number() {
             record.add_mentioned_numbers(container_numbers_in(text));
+        }
+        if let Some(mass) = gross_mass.filter(|_| !record.measurements.is_empty()) {
+            let count = match &self.gross_mass {
+                (previous, count) if *previous == mass => count.saturating_add((repeats == 0).into()),
+                _ => 1,
+            };
+            record
+                .faults
+                .extend((count >= STUCK_WEIGHINGS).then(|| detail!("weighbridge-stuck")));
+            self.gross_mass = (mass, count);
         }
         self.previous = (identity, repeats);
         self.finished.push(LogRecord {

@@ -470,7 +470,6 @@ fn table_without_a_header_takes_that_of_its_rotated_copy() {
     let mut fixture = Fixture::new(SCALE, 0);
     fixture.append("device.log.1", HEADER);
     fixture.append(LOG, ticket(0));
-    fixture.poll();
     assert_eq!(fixture.scans()[0].clues.payload_kg, Some(24_900));
 }
 
@@ -480,4 +479,29 @@ fn log_without_readable_times_keeps_its_alarm() {
         last_record(LOG, "NA,60,60,60,60,????\nGX\n").alarms,
         ["the portal's neutron alarm"]
     );
+}
+
+#[test]
+fn ticket_that_is_older_than_the_previous_one_lasts_until_it_was_written() {
+    for (stated, after_ms) in [(115, 0), (105, 0), (70, 45_000), (-500, 0)] {
+        let mut scale = Fixture::following(SCALE, HEADER);
+        scale.append_at(100, &ticket(100));
+        let scan = scale.append_at(115, &ticket(stated)).remove(0);
+        assert_eq!((scan.captured_at.0, scan.clues.span.after_ms), (at(stated), after_ms));
+    }
+}
+
+#[test]
+fn third_equal_weighing_is_a_fault_unless_its_row_is_only_doubled() {
+    let mut scale = Fixture::following(SCALE, HEADER);
+    for (second, kg, expected) in [
+        (0, "39900", ""),
+        (60, "39900", ""),
+        (60, "39900", ""),
+        (120, "39900", "DEVICE_FAULT"),
+        (180, "39920", ""),
+    ] {
+        let scans = scale.append_at(second, &ticket(second).replace("39900", kg));
+        assert_eq!(codes(&scans[0]), expected, "at {second} s");
+    }
 }
