@@ -54,7 +54,7 @@ pub(crate) enum Unnoticeable {
     PlausibleDeclaration,
     /// No device reads even a part of the container's number, so nothing shows that it passed.
     NumberNeverRead,
-    /// An image is a copy of one that never arrived whole.
+    /// An image is a copy of one that has not arrived whole.
     CopyOfUnseenImage,
 }
 
@@ -152,6 +152,11 @@ impl Oracle<'_> {
                 }
             }
             if let Some(truck) = self.story.trucks.iter().find(|truck| truck.id == id) {
+                let noticeable_ms = self.copy_noticeable_ms(truck);
+                let (unnoticed, timeline) = timeline.split_at(timeline.partition_point(|item| item.0 < noticeable_ms));
+                if unnoticed.iter().any(|(_, seen)| seen.may_leave) {
+                    judgement.excuse = Some(Unnoticeable::CopyOfUnseenImage);
+                }
                 found.extend(self.check_requirements(truck, timeline));
                 match self.check_cargo(truck, timeline) {
                     Ok(violation) => found.extend(violation),
@@ -163,6 +168,16 @@ impl Oracle<'_> {
             }
         }
         judgement
+    }
+
+    /// Returns when the original of a truck's copied image is delivered, if that is after the copy, and otherwise 0.
+    fn copy_noticeable_ms(&self, truck: &Truck) -> u64 {
+        let mut images = self
+            .traffic
+            .of_truck(truck.id)
+            .filter(|record| record.source == Source::Image);
+        let early_copy = images.find(|image| image.measured().written_ms > image.written_ms);
+        early_copy.map_or(0, |image| image.measured().written_ms + REVOCATION_MS)
     }
 
     fn measurement_fate(&self, record: &Record) -> Fate {

@@ -4,7 +4,8 @@ use portcullis_domain::version::Version;
 
 use crate::mishap::{FileFault, Mishap, Source, TruckFault};
 use crate::oracle::Violation;
-use crate::story::{Cargo, Feature, SUSPECT, Story, Truck};
+use crate::run::Runner;
+use crate::story::{Cargo, Feature, SUSPECT, Story, Truck, container_number};
 use crate::{Campaign, compare_transports, measure_workload};
 
 #[test]
@@ -35,6 +36,30 @@ fn assert_no_violation(seeds: impl IntoIterator<Item = u64>) {
 #[test]
 fn a_few_seeds_have_no_violation() {
     assert_no_violation([22, 327, 370, 453, 621]);
+}
+
+/// One seed for each kind of violation that longer campaigns have found.
+#[test]
+#[ignore = "slow: new-seeds"]
+fn rare_combinations_have_no_violation() {
+    assert_no_violation([
+        1108, 20128, 20197, 20307, 20553, 20656, 20765, 20982, 21251, 21503, 21516, 21628, 21703, 21980, 22168, 23312,
+        23579, 25793, 25886, 26406, 27777, 28507, 28988,
+    ]);
+}
+
+#[test]
+fn a_join_leaves_only_the_alarms_of_its_container() {
+    let suspect = Truck {
+        cargo: Cargo::GammaSource,
+        ..Truck::compliant(SUSPECT, 300)
+    };
+    let story = Story::new(vec![suspect, Truck::compliant(SUSPECT + 1, 325)]);
+    let run = Runner::new(Version::NEWEST).unwrap().play(&story, &[]).unwrap();
+    let alarms = Vec::from_iter(run.ledger.alarms().iter().map(|(key, _)| key.to_string()));
+    let number = container_number(SUSPECT);
+    assert!(alarms.contains(&format!("radiation:{number}")), "{alarms:?}");
+    assert!(alarms.iter().all(|key| key.ends_with(&number)), "{alarms:?}");
 }
 
 #[test]

@@ -148,7 +148,7 @@ finding_codes! {
     148 ScanUnreadable "SCAN_UNREADABLE" "A scanner's record, or one of its files, is missing or cannot be read.",
     149 NumberConflict "NUMBER_CONFLICT" "The lane's devices read different valid container numbers on one vehicle.",
     150 AnalystSuspicion "ANALYST_SUSPICION" "An analyst found an image suspicious that may show this container.",
-    151 JoinUncertain "JOIN_UNCERTAIN" "The weighing may belong to another truck, but it fits none of them.",
+    151 JoinUncertain "JOIN_UNCERTAIN" "The record may belong to another truck. It can stop this container, but not clear it.",
     155 RecordDamaged "RECORD_DAMAGED" "A scanner's record could be read only in part, so it may have lost an alarm.",
     156 NumberMentioned "NUMBER_MENTIONED" "The text or path of a record mentions this container number.",
     157 ScanUnassigned "SCAN_UNASSIGNED" "A suspicious or damaged scan without a valid number may be of this container.",

@@ -14,16 +14,17 @@ mod joining;
 mod lanes;
 mod live_passes;
 mod notices;
+mod owners;
 mod plates;
 mod registry;
 mod shared_sensors;
 mod suspensions;
 pub(super) mod traffic;
 mod trailers;
+mod uncertain_joins;
 mod uploads;
 mod vehicles;
 mod visits;
-mod weighings;
 
 use std::sync::Arc;
 

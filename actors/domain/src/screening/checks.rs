@@ -13,7 +13,7 @@ use crate::base::id::{DeviceId, LaneId};
 use crate::freight::manifest::PartyRole;
 use crate::screening::gate::is_contradiction;
 use crate::screening::inspection::{Inspection, Stage};
-use crate::screening::policy::Policy;
+use crate::screening::policy::{Policy, Tier};
 use crate::screening::selection::Ground;
 use crate::sensing::evidence::Modality;
 
@@ -251,8 +251,10 @@ impl Inspection {
 
     /// Returns whether the container is stopped with a required check that a lane failed to make.
     pub(crate) fn lacks_required_check(&self, policy: &Policy) -> bool {
-        if !self.must_complete_checks() || self.has_rescan_order() {
+        if self.has_rescan_order() {
             return false;
+        } else if !self.must_complete_checks() {
+            return self.conclusion.is_none() && self.has_unidentified_pass();
         }
         let measurements = Measurements::of(self, Some(policy));
         let mut checks = measurements
@@ -261,17 +263,43 @@ impl Inspection {
             .map(|sensor| measurements.coverage(sensor));
         self.has_open_gaps()
             || (self.has_number_conflict() && !self.is_replaced_by_examination(Modality::Ocr))
+            || (self.has_disputed_image() && !self.is_replaced_by_examination(Modality::Radiography))
             || checks.any(|check| check.required && check.is_missed_by_lane())
+    }
+
+    /// Returns whether a container that needs no scan is stopped for a pass that was never compared with its documents:
+    /// the numbers conflict, or it is declared empty and a misread image may show its load.
+    fn has_unidentified_pass(&self) -> bool {
+        let mut notices = self
+            .scans
+            .iter()
+            .filter(|item| item.suspicion > Tier::Release && item.scan.is_candidate_notice());
+        self.stage == Stage::UnderReview
+            && !self.is_unannounced()
+            && !self.is_replaced_by_examination(Modality::Ocr)
+            && notices.any(|item| match item.scan.has_finding(FindingCode::NumberConflict) {
+                true => self.has_number_conflict(),
+                false => self.manifest.empty && self.usable_scans().next().is_none(),
+            })
     }
 
     /// Returns whether devices read different valid numbers on the container's truck, and no rescan has followed.
     fn has_number_conflict(&self) -> bool {
+        self.has_notice_since_rescan(FindingCode::NumberConflict)
+    }
+
+    /// Returns whether another container's earlier image equals this one's, and no rescan has followed.
+    fn has_disputed_image(&self) -> bool {
+        self.has_notice_since_rescan(FindingCode::ImageCopied)
+    }
+
+    fn has_notice_since_rescan(&self, code: FindingCode) -> bool {
         let rescanned = self.usable_scans().next().is_some() && !self.has_rescan_order();
         let mut current = self
             .scans
             .iter()
             .filter(|item| !(item.detached || (item.before_referral && rescanned)));
-        current.any(|item| item.scan.has_finding(FindingCode::NumberConflict) && !item.scan.clues.trial)
+        current.any(|item| item.scan.is_notice() && item.scan.has_finding(code) && !item.scan.clues.trial)
     }
 
     fn awaits_conclusion(&self) -> bool {

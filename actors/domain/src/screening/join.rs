@@ -7,7 +7,7 @@ mod mass;
 mod order;
 
 pub(crate) use self::mass::{ExpectedMass, overloaded_vehicles};
-pub(crate) use self::order::{QUEUE_WAIT_MS, displaced_owners};
+pub(crate) use self::order::{QUEUE_LENGTH_MAX, QUEUE_WAIT_MS, displaced_owners};
 use crate::base::id::{DeviceId, Digest, InspectionNo, Timestamp};
 use crate::sensing::scan::TimeSpan;
 
@@ -66,9 +66,11 @@ impl Observation {
         }
     }
 
-    /// Whether both records state the same coarse time, so that either may be the earlier one.
-    fn has_unknown_order(&self, other: &Self) -> bool {
-        self.at == other.at && (self.during.from < self.during.until || self.payload_kg != other.payload_kg)
+    /// Whether this record may have been made after `next`: both state the same coarse time, or it outlasts `next`.
+    fn has_unknown_order(&self, next: &Self) -> bool {
+        let is_simultaneous =
+            self.at == next.at && (self.during.from < self.during.until || self.payload_kg != next.payload_kg);
+        is_simultaneous || self.during.until > next.during.until
     }
 }
 
@@ -165,6 +167,11 @@ impl Vehicle<'_> {
         !std::ptr::eq(self, other) && (is_listed_too_late(self, other) || is_listed_too_late(other, self))
     }
 
+    /// Whether one device saw both, which proves that they are two vehicles.
+    pub(crate) fn shares_device_with(&self, other: &Self) -> bool {
+        self.0.iter().any(|item| other.was_seen_by(item.scanner()))
+    }
+
     /// `None` stands for the lane's live devices.
     pub(crate) fn was_seen_by(&self, scanner: Option<&DeviceId>) -> bool {
         self.0.iter().any(|sighting| sighting.scanner() == scanner)
@@ -197,14 +204,12 @@ pub(crate) fn merge_vehicles<'a>(
     vehicles: &mut Vec<Vehicle<'a>>,
     is_link: impl Fn(&Sighting<'a>, &Sighting<'a>) -> bool,
 ) {
-    let share_device =
-        |one: &Vehicle<'_>, other: &Vehicle<'_>| one.0.iter().any(|item| other.was_seen_by(item.scanner()));
     let mut links = Vec::new();
     for (later, second) in vehicles.iter().enumerate() {
         for (earlier, first) in vehicles[..later]
             .iter()
             .enumerate()
-            .filter(|(_, first)| !share_device(first, second))
+            .filter(|(_, first)| !first.shares_device_with(second))
         {
             let pairs = first
                 .0
@@ -222,7 +227,7 @@ pub(crate) fn merge_vehicles<'a>(
             merged_into[one].min(merged_into[other]),
             merged_into[one].max(merged_into[other]),
         );
-        if !share_device(&vehicles[kept], &vehicles[absorbed]) {
+        if !vehicles[kept].shares_device_with(&vehicles[absorbed]) {
             let sightings = std::mem::take(&mut vehicles[absorbed].0);
             vehicles[kept].0.extend(sightings);
             vehicles[kept].0.sort_by_key(|sighting| (sighting.at, sighting.visit));

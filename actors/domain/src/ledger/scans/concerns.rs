@@ -22,7 +22,7 @@ use crate::log::transitions::LogPosition;
 use crate::screening::fusion::Reason;
 use crate::screening::images::xray_views;
 use crate::screening::inspection::Inspection;
-use crate::screening::join::{Interval, QUEUE_WAIT_MS, Sighting, Vehicle};
+use crate::screening::join::{Interval, QUEUE_LENGTH_MAX, QUEUE_WAIT_MS, Sighting, Vehicle};
 use crate::screening::policy::Tier;
 use crate::screening::scans::RecordedScan;
 use crate::screening::visit::{Cause, Closure};
@@ -98,7 +98,10 @@ impl Ledger {
         };
         let (no, scans) = match change {
             None => return,
-            Some(TrafficChange::Recorded(no, scan)) => (no, vec![scan]),
+            Some(TrafficChange::Recorded(no, scan)) => {
+                self.stop_holder_of_later_image(no, &scan);
+                (no, vec![scan])
+            }
             Some(TrafficChange::Reviewed(no)) => scans_of(no, &is_flagged_by_analyst),
             Some(TrafficChange::Detached(no, id)) => scans_of(no, &|_, other| other == id),
             Some(TrafficChange::PassStarted(lane)) => return self.reassess_concerns(position, lane, position.at),
@@ -133,6 +136,12 @@ impl Ledger {
     }
 
     fn end_provisional_alarm(&mut self, equipment: EquipmentId) {
+        if self
+            .open_inspection(&equipment)
+            .is_none_or(|case| case.suspicion() == Tier::Release && !case.is_released_on_outdated_scan())
+        {
+            self.alarms.remove(&AlarmKey::Scan(equipment.clone()));
+        }
         let key = AlarmKey::Radiation(equipment);
         if !self.needs_independent_acknowledgement(&key) {
             self.alarms.remove(&key);
@@ -320,16 +329,11 @@ impl Ledger {
         let during = Interval::around(at, record.clues.span);
         let view = self.wide_view(traffic, at, scanner, window_ms);
         let mut owners = self.owners_of_concern(traffic, &view, concern, during);
-        let is_unnumbered = traffic.key_of(record).is_some();
+        let key = traffic.key_of(record);
         let is_matched = owners.iter().any(|vehicle| vehicle.is_near(during, window_ms));
-        // If the record's time is wrong, its vehicle passed at about the time of its delivery, and lacks a record.
-        let delivery = Interval::instant(concern.received_at);
-        let at_delivery = (is_unnumbered && delivery.gap_ms(during) > QUEUE_WAIT_MS)
-            .then(|| self.wide_view(traffic, concern.received_at, scanner, window_ms));
-        if let Some(later) = at_delivery.as_ref().filter(|_| !is_matched) {
-            owners.extend(later.vehicles.iter().filter(|vehicle| {
-                vehicle.is_near(delivery, 3 * window_ms) && self.lacks_record_like(record, traffic, later, vehicle)
-            }));
+        let at_delivery = key.and_then(|key| self.view_at_delivery(traffic, key, concern.received_at));
+        if let Some((key, later)) = key.zip(at_delivery.as_ref()).filter(|_| !is_matched) {
+            owners.extend(self.owners_at_delivery(later, &traffic.unnumbered[&key], concern.received_at));
         }
         let mut containers = BTreeMap::new();
         let vehicles = view
@@ -348,7 +352,7 @@ impl Ledger {
             containers.extend(named.map(|(no, number)| (no, (number, Some(vehicle.gap_ms(during))))));
         }
         // A crowded view may omit containers even within the window.
-        if view.is_partial && is_unnumbered && concern.is_from_portal {
+        if view.is_partial && key.is_some() && concern.is_from_portal {
             for ((seen_at, no), sighted) in traffic.sightings_around(at, window_ms) {
                 containers
                     .entry(*no)
@@ -395,11 +399,16 @@ impl Ledger {
         if let Some(key) = unnumbered.filter(|_| !concern.is_assigned) {
             owners.extend(self.possible_owners(traffic, view, key, &traffic.unnumbered[&key]));
         } else if let Some(index) = named {
-            let neighbours = view.vehicles.iter().take(index + 3).skip(index.saturating_sub(2));
-            owners.extend(neighbours.filter(|vehicle| {
-                vehicle.is_near(during, QUEUE_WAIT_MS)
-                    && self.lacks_record_like(&concern.record, traffic, view, vehicle)
-            }));
+            let window_ms = self.timing_of(&concern.record).window_ms;
+            let neighbours = view.vehicles.iter().enumerate().filter(|(other, vehicle)| {
+                let reach_ms = if other.abs_diff(index) <= QUEUE_LENGTH_MAX {
+                    QUEUE_WAIT_MS
+                } else {
+                    window_ms
+                };
+                vehicle.is_near(during, reach_ms) && view.lacks_record(traffic, vehicle, scanner, window_ms)
+            });
+            owners.extend(neighbours.map(|(_, vehicle)| vehicle));
         }
         // A scanner takes one image of a vehicle, whereas a portal can trigger twice.
         let has_own_image = |sighting: &Sighting<'_>| {
@@ -413,19 +422,6 @@ impl Ledger {
         owners
             .retain(|vehicle| concern.is_from_portal || vehicle.has_record(id) || !vehicle.0.iter().any(has_own_image));
         owners
-    }
-
-    /// Whether the device that made `record` has none of `vehicle`.
-    fn lacks_record_like(
-        &self,
-        record: &Scan,
-        traffic: &LaneTraffic,
-        view: &LaneView<'_>,
-        vehicle: &Vehicle<'_>,
-    ) -> bool {
-        let window_ms = self.timing_of(record).window_ms;
-        let mut unnumbered = view.records.iter().map(|key| traffic.observation(*key).during);
-        !vehicle.was_seen_by(record.origin.scanner()) && !unnumbered.any(|during| vehicle.is_near(during, window_ms))
     }
 
     fn notify(

@@ -409,7 +409,7 @@ impl Ledger {
         joins.into_iter().flatten().flat_map(|(_, joins)| joins).collect()
     }
 
-    /// Returns the missing joins of a record by vehicle: its own, or else those that it shows to be overloaded.
+    /// Returns the missing joins of a record by vehicle: its own, or else those whose documents it may contradict.
     fn planned_joins(
         &self,
         traffic: &LaneTraffic,

@@ -10,8 +10,7 @@ use crate::base::id::{DeviceId, Digest, InspectionNo, Timestamp};
 use crate::freight::equipment::EquipmentId;
 use crate::ledger::Ledger;
 use crate::screening::join::{
-    HEADWAY_MIN_MS, Interval, Sighting, Vehicle, displaced_owners, group_into_vehicles, merge_vehicles,
-    unexplained_reads,
+    HEADWAY_MIN_MS, Interval, Sighting, Vehicle, group_into_vehicles, merge_vehicles, unexplained_reads,
 };
 use crate::sensing::evidence::Modality;
 use crate::sensing::scan::{PassTiming, edit_distance};
@@ -96,7 +95,8 @@ impl Ledger {
     }
 
     /// Like `lane_view`, but wide enough to include a vehicle that stopped between two devices. An image and
-    /// another device's record within the window also form one here, if each lacks the other.
+    /// another device's record within the window also form one here, if each lacks the other. So do a camera's read and a
+    /// measurement with an unannounced number.
     pub(super) fn wide_view<'a>(
         &self,
         traffic: &'a LaneTraffic,
@@ -112,13 +112,24 @@ impl Ledger {
                 .and_then(|id| self.scanner(id))
                 .is_some_and(|item| item.provides(&sensor))
         };
+        let is_unexpected = |read: &Sighting<'_>| self.cases.get(read.visit).is_some_and(|case| case.is_unannounced());
+        // The device's record of the image's vehicle may be one without a number. Against a number that nobody expects,
+        // it has to be the nearer one.
+        let has_rival = |image: &Sighting<'_>, read: &Sighting<'_>| {
+            let reach_ms = match is_unexpected(read) {
+                true => image.at.0.abs_diff(read.at.0),
+                false => window_ms,
+            };
+            entries_around(&traffic.unnumbered, image.at, reach_ms)
+                .any(|(key, failed)| Some(&failed.scanner) == read.scanner() && key.0 != read.at)
+        };
         merge_vehicles(&mut view.vehicles, |image, read| {
             image.during.gap_ms(read.during) <= window_ms
-                && provides(image, Modality::Radiography)
+                && (provides(image, Modality::Radiography)
+                    || (provides(image, Modality::Ocr) && !provides(read, Modality::Ocr) && is_unexpected(read)))
                 && read.record.is_some()
                 && !provides(read, Modality::Radiography)
-                && !entries_around(&traffic.unnumbered, image.at, window_ms)
-                    .any(|(key, failed)| Some(&failed.scanner) == read.scanner() && key.0 != read.at)
+                && !has_rival(image, read)
                 && [image, read]
                     .iter()
                     .all(|item| !self.awaits_record_from(item.visit, [image.scanner(), read.scanner()]))
@@ -194,12 +205,11 @@ impl Ledger {
             window_ms,
         );
         mutant!(NumbersFormVehicles, return vehicles);
-        // From the most reliable link to the least: a truck that waited between two devices, a plate, a similar number.
-        merge_vehicles(&mut vehicles, |one, other| one.visit == other.visit);
+        // A number or plate links the records of a truck that waited between two devices. A similar number is less reliable.
         merge_vehicles(&mut vehicles, |one, other| {
-            one.record
-                .zip(other.record)
-                .is_some_and(|((_, id), (_, other))| traffic.have_same_plate((one.at, id), other))
+            let records = one.record.zip(other.record);
+            one.visit == other.visit
+                || records.is_some_and(|((_, id), (_, other))| traffic.have_same_plate((one.at, id), other))
         });
         merge_vehicles(&mut vehicles, |one, other| {
             one.during.gap_ms(other.during) <= window_ms
@@ -264,55 +274,6 @@ impl Ledger {
         let reads = Vec::from_iter(valid.filter_map(|item| Some((item.scanner(), traffic.number_of(item)?))));
         let has_read_all = |scanner| reads.iter().all(|(_, number)| reads.contains(&(scanner, *number)));
         !reads.is_empty() && !reads.iter().any(|(scanner, _)| has_read_all(*scanner))
-    }
-
-    /// Returns the vehicles that an unnumbered record may belong to. If it is joined, that excludes the others in its
-    /// window, but not those that a queue or a lost record may have displaced.
-    pub(super) fn possible_owners<'v, 'a>(
-        &self,
-        traffic: &LaneTraffic,
-        view: &'v LaneView<'a>,
-        key: RecordKey,
-        record: &UnnumberedRecord,
-    ) -> Vec<&'v Vehicle<'a>> {
-        let (tolerance, during) = (self.tolerance_of(record), traffic.observation(key).during);
-        let joined = Vec::from_iter(self.scans.joined_slots(key.1).map(|slot| slot.inspection));
-        let mut owners = Vec::from_iter(view.vehicles.iter().filter(|vehicle| {
-            let is_excluded = !joined.is_empty() && vehicle.0.iter().all(|item| !joined.contains(&item.visit));
-            traffic.has_plate_of(vehicle, key) || (vehicle.is_near(during, tolerance.window_ms) && !is_excluded)
-        }));
-        // Numbers and plates settle a record and its vehicle, so only the others are matched by their order.
-        let mut unsettled = Vec::from_iter(
-            view.vehicles
-                .iter()
-                .filter(|item| !item.was_seen_by(Some(&record.scanner))),
-        );
-        let mut records = view.records.clone();
-        records.retain(|other| {
-            let nearby = Interval::instant(other.0);
-            let has_plate = |item: &&Vehicle<'_>| {
-                item.is_near(nearby, 2 * tolerance.window_ms) && traffic.has_plate_of(item, *other)
-            };
-            unsettled
-                .iter()
-                .position(has_plate)
-                .map(|at| unsettled.remove(at))
-                .is_none()
-        });
-        if let Some(index) = records.iter().position(|other| *other == key) {
-            let records = Vec::from_iter(records.iter().map(|key| traffic.observation(*key)));
-            for displaced in displaced_owners(&records, index, &unsettled, tolerance) {
-                if owners.iter().all(|known| !std::ptr::eq(*known, unsettled[displaced])) {
-                    owners.push(unsettled[displaced]);
-                }
-            }
-        }
-        let swapped = Vec::from_iter(view.vehicles.iter().filter(|other| {
-            owners.iter().any(|owner| owner.is_swapped_with(other))
-                && owners.iter().all(|owner| !std::ptr::eq(*owner, *other))
-        }));
-        owners.extend(swapped);
-        owners
     }
 
     /// Whether a vehicle's place among `vehicles` is too uncertain to join a record by time.

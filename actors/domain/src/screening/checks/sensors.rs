@@ -184,6 +184,9 @@ impl<'a> Measurements<'a> {
         let is_measured = check.state == CheckState::Passed;
         match sensor {
             Modality::Ocr => self.identity_check(check),
+            Modality::Radiography if is_measured && case.has_disputed_image() => {
+                check.not_made(NotMadeReason::Ambiguous)
+            }
             Modality::Radiography => self.image_check(check),
             Modality::Weighbridge => self.mass_check(check),
             Modality::Radiation if case.radiation_alarm().is_some() => {

@@ -20,6 +20,10 @@ impl ExpectedMass {
         payload_kg > *self.0.end()
     }
 
+    pub(crate) fn is_unknown(&self) -> bool {
+        *self.0.end() == u64::MAX
+    }
+
     /// `None` stands for a container whose documents are unknown. Such a vehicle may have any mass.
     pub(crate) fn of<'a>(mut containers: impl Iterator<Item = Option<&'a Manifest>>) -> Self {
         let sum = containers.try_fold((0_u64, 0_u64), |(least, most), manifest| {

@@ -9,7 +9,7 @@ use super::{Observation, Tolerance, Vehicle};
 /// How long an ordinary queue delays a vehicle between two devices.
 pub(crate) const QUEUE_WAIT_MS: u64 = 5 * 60 * 1000;
 /// How many vehicles fit between two devices of a lane.
-const QUEUE_LENGTH_MAX: usize = 4;
+pub(crate) const QUEUE_LENGTH_MAX: usize = 4;
 
 /// The place of a record in the sequence of vehicles.
 #[derive(Debug, Clone, Copy)]

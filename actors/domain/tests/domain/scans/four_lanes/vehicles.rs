@@ -536,3 +536,81 @@ fn time_without_seconds_does_not_give_an_alarm_to_the_previous_truck() {
     ];
     check(false, &records, |site| assert!(has_radiation_alarm(site, CONTAINER)));
 }
+
+#[test]
+fn alarm_counts_for_both_trucks_if_the_order_of_their_records_is_unknown() {
+    let records: [Record<'_>; 4] = [
+        (Radiation, &[], 0, lasting(55, source())),
+        (Radiation, &[], 30, clean()),
+        (Radiography, &[OTHER_CONTAINER], 35, clean()),
+        (Radiography, &[CONTAINER], 50, clean()),
+    ];
+    check(false, &records, |site| {
+        assert!(has_radiation_alarm(site, CONTAINER) && has_radiation_alarm(site, OTHER_CONTAINER))
+    });
+}
+
+#[test]
+fn time_of_delivery_links_a_threat_to_its_truck_if_either_has_a_wrong_time() {
+    let wrong_x_ray: [Record<'_>; 3] = [
+        (Radiography, &[CONTAINER], 0, clean()),
+        (Radiation, &[], 595, source()),
+        (Ocr, &[], 600, clean()),
+    ];
+    check(false, &wrong_x_ray, |site| {
+        assert!(has_radiation_alarm(site, CONTAINER))
+    });
+    for is_overweight in [false, true] {
+        let weighing = ticket(if is_overweight { 24 } else { 15 }, is_overweight);
+        let wrong_ticket: [Record<'_>; 2] = [
+            (Weighbridge, &[], 0, weighing),
+            (Radiography, &[CONTAINER], 4200, clean()),
+        ];
+        check(false, &wrong_ticket, |site| {
+            assert_eq!(site.may_leave(CONTAINER), !is_overweight)
+        });
+    }
+}
+
+#[test]
+fn conflicting_numbers_take_two_officers_even_if_no_scan_is_needed() {
+    let records: [Record<'_>; 2] = [
+        (Ocr, &[CONTAINER], 0, clean()),
+        (Weighbridge, &[UNANNOUNCED], 2, ticket(24, true)),
+    ];
+    check(true, &records, |site| {
+        for (officer, may_leave) in [("ana", false), ("ben", true)] {
+            site.release(officer, CONTAINER, false).unwrap();
+            assert_eq!(site.may_leave(CONTAINER), may_leave);
+        }
+    });
+}
+
+#[test]
+fn image_that_arrived_first_is_in_doubt_only_if_its_twin_was_captured_earlier() {
+    for (second_s, may_leave) in [(0, false), (200, true)] {
+        let mut site = site(false);
+        let start = site.now;
+        site.wait(200_000);
+        for (container, second) in [(CONTAINER, 100), (OTHER_CONTAINER, second_s)] {
+            let id = Digest::of(container.as_bytes());
+            site.loads.insert(id, (vec![Radiography], clean()));
+            let scan = Scan {
+                id,
+                revision: id,
+                origin: Origin::Scanner {
+                    id: scanner_name(LANE, Radiography),
+                    signed: true,
+                },
+                captured_at: start.plus_millis(second * 1000),
+                ..scan_record(&site, 1, container)
+            };
+            site.submit(&scan, &[container]);
+            (0..4).for_each(|_| site.advance(JOIN_WAIT_MS));
+        }
+        let needs_rescan = release_blockers(&site, CONTAINER).contains(&Blocker::MissingEvidence);
+        assert_eq!((site.may_leave(CONTAINER), needs_rescan), (may_leave, !may_leave));
+        assert!(!site.may_leave(OTHER_CONTAINER));
+        site.assert_consistent();
+    }
+}

@@ -1,0 +1,171 @@
+//! Finds the vehicles that a record without a reliable number may belong to: by its time, plate and order and, since
+//! any clock may be wrong, by the times of delivery.
+
+use super::traffic::{LaneTraffic, RecordKey, UnnumberedRecord};
+use super::vehicles::LaneView;
+use super::visits::MISREAD_CHARS_MAX;
+use crate::base::id::{DeviceId, Timestamp};
+use crate::ledger::Ledger;
+use crate::screening::join::{Interval, QUEUE_WAIT_MS, Vehicle, displaced_owners};
+use crate::sensing::scan::edit_distance;
+
+/// A record normally reaches the ledger within this many windows of its vehicle's pass.
+const DELIVERY_WINDOWS: u64 = 3;
+
+impl LaneView<'_> {
+    /// Whether `scanner` has no record that could be of `vehicle`.
+    pub(super) fn lacks_record(
+        &self,
+        traffic: &LaneTraffic,
+        vehicle: &Vehicle<'_>,
+        scanner: Option<&DeviceId>,
+        window_ms: u64,
+    ) -> bool {
+        let mut unnumbered = self.records.iter().map(|key| traffic.observation(*key).during);
+        !vehicle.was_seen_by(scanner) && !unnumbered.any(|during| vehicle.is_near(during, window_ms))
+    }
+}
+
+/// Adds the vehicles that `known` does not have yet.
+pub(super) fn add_vehicles<'v, 'a>(known: &mut Vec<&'v Vehicle<'a>>, more: impl IntoIterator<Item = &'v Vehicle<'a>>) {
+    for vehicle in more {
+        if known.iter().all(|other| !std::ptr::eq(*other, vehicle)) {
+            known.push(vehicle);
+        }
+    }
+}
+
+impl Ledger {
+    /// Returns the vehicles that an unnumbered record may belong to. If it is joined, that excludes the others in its
+    /// window, but not those that a queue or a lost record may have displaced.
+    pub(super) fn possible_owners<'v, 'a>(
+        &self,
+        traffic: &LaneTraffic,
+        view: &'v LaneView<'a>,
+        key: RecordKey,
+        record: &UnnumberedRecord,
+    ) -> Vec<&'v Vehicle<'a>> {
+        let (tolerance, during) = (self.tolerance_of(record), traffic.observation(key).during);
+        let joined = Vec::from_iter(self.scans.joined_slots(key.1).map(|slot| slot.inspection));
+        let mut owners = Vec::from_iter(view.vehicles.iter().filter(|vehicle| {
+            let is_excluded = !joined.is_empty() && vehicle.0.iter().all(|item| !joined.contains(&item.visit));
+            traffic.has_plate_of(vehicle, key) || (vehicle.is_near(during, tolerance.window_ms) && !is_excluded)
+        }));
+        // Numbers and plates settle a record and its vehicle, so only the others are matched by their order.
+        let mut unsettled = Vec::from_iter(
+            view.vehicles
+                .iter()
+                .filter(|item| !item.was_seen_by(Some(&record.scanner))),
+        );
+        let mut records = view.records.clone();
+        records.retain(|other| {
+            let nearby = Interval::instant(other.0);
+            let has_plate = |item: &&Vehicle<'_>| {
+                item.is_near(nearby, 2 * tolerance.window_ms) && traffic.has_plate_of(item, *other)
+            };
+            unsettled
+                .iter()
+                .position(has_plate)
+                .map(|at| unsettled.remove(at))
+                .is_none()
+        });
+        if let Some(index) = records.iter().position(|other| *other == key) {
+            let records = Vec::from_iter(records.iter().map(|key| traffic.observation(*key)));
+            let displaced = displaced_owners(&records, index, &unsettled, tolerance);
+            add_vehicles(&mut owners, displaced.into_iter().map(|vehicle| unsettled[vehicle]));
+        }
+        let is_swapped = |other: &&Vehicle<'_>| owners.iter().any(|owner| owner.is_swapped_with(other));
+        let swapped = Vec::from_iter(view.vehicles.iter().filter(is_swapped));
+        add_vehicles(&mut owners, swapped);
+        if joined.is_empty() {
+            add_vehicles(&mut owners, self.mistimed_owners(traffic, view, key, record));
+        }
+        owners
+    }
+
+    /// Returns the vehicles that lack the record, and that something other than their stated time links to it: a number
+    /// like its misread one, or their delivery at a time when the record shows an unknown vehicle.
+    fn mistimed_owners<'v, 'a>(
+        &self,
+        traffic: &LaneTraffic,
+        view: &'v LaneView<'a>,
+        key: RecordKey,
+        record: &UnnumberedRecord,
+    ) -> Vec<&'v Vehicle<'a>> {
+        let (window_ms, during) = (self.match_window_ms(record), traffic.observation(key).during);
+        let misread = traffic.misread.get(&key).and_then(|no| self.cases.get(*no));
+        let nearby = Vec::from_iter(view.vehicles.iter().filter(|item| item.is_near(during, window_ms)));
+        let shows_unknown_vehicle =
+            nearby.is_empty() || nearby.iter().any(|item| self.containers_on(traffic, item).is_empty());
+        let is_linked = |vehicle: &Vehicle<'_>| {
+            let mut sightings = vehicle
+                .0
+                .iter()
+                .filter_map(|item| traffic.sightings.get(&(item.at, item.visit)));
+            sightings.any(|sighted| match misread {
+                Some(case) => edit_distance(&case.equipment, &sighted.equipment) <= MISREAD_CHARS_MAX,
+                None => {
+                    shows_unknown_vehicle
+                        && Interval::instant(sighted.received_at).gap_ms(during) <= DELIVERY_WINDOWS * window_ms
+                }
+            })
+        };
+        let linked = view.vehicles.iter().filter(|vehicle| is_linked(vehicle));
+        linked
+            .filter(|vehicle| view.lacks_record(traffic, vehicle, Some(&record.scanner), window_ms))
+            .collect()
+    }
+
+    /// Returns the traffic at a record's delivery, if that was long after its stated time.
+    pub(super) fn view_at_delivery<'a>(
+        &self,
+        traffic: &'a LaneTraffic,
+        key: RecordKey,
+        received_at: Timestamp,
+    ) -> Option<LaneView<'a>> {
+        let record = traffic.unnumbered.get(&key)?;
+        (Interval::instant(received_at).gap_ms(traffic.observation(key).during) > QUEUE_WAIT_MS).then(|| {
+            self.wide_view(
+                traffic,
+                received_at,
+                Some(&record.scanner),
+                self.match_window_ms(record),
+            )
+        })
+    }
+
+    /// Returns the possible owners of a record whose time is wrong: the vehicles that passed shortly before its
+    /// delivery, and have no certain record of its device.
+    pub(super) fn owners_at_delivery<'v, 'a>(
+        &self,
+        view: &'v LaneView<'a>,
+        record: &UnnumberedRecord,
+        received_at: Timestamp,
+    ) -> Vec<&'v Vehicle<'a>> {
+        let passed = Interval {
+            from: Timestamp(received_at.0.saturating_sub(QUEUE_WAIT_MS)),
+            until: received_at.plus_millis(DELIVERY_WINDOWS * self.match_window_ms(record)),
+        };
+        let vehicles = view.vehicles.iter().filter(|vehicle| vehicle.is_near(passed, 0));
+        vehicles
+            .filter(|vehicle| !self.has_certain_record(view, vehicle, record))
+            .collect()
+    }
+
+    /// Whether the device of `record` has a record that names `vehicle`, or is joined to it.
+    pub(super) fn has_certain_record(
+        &self,
+        view: &LaneView<'_>,
+        vehicle: &Vehicle<'_>,
+        record: &UnnumberedRecord,
+    ) -> bool {
+        let reach_ms = DELIVERY_WINDOWS * self.match_window_ms(record);
+        let nearby = view
+            .records
+            .iter()
+            .filter(|key| vehicle.is_near(Interval::instant(key.0), reach_ms));
+        let mut joins = nearby.flat_map(|key| self.scans.joined_slots(key.1));
+        vehicle.was_seen_by(Some(&record.scanner))
+            || joins.any(|slot| vehicle.0.iter().any(|item| item.visit == slot.inspection))
+    }
+}
