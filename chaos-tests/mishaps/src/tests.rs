@@ -2,7 +2,7 @@ use std::collections::BTreeSet;
 
 use portcullis_domain::version::Version;
 
-use crate::mishap::{FileFault, Mishap, Source, TruckFault};
+use crate::mishap::{DeviceFault, FileFault, Mishap, Source, TruckFault};
 use crate::oracle::Violation;
 use crate::run::Runner;
 use crate::story::{Cargo, Feature, SUSPECT, Story, Truck, container_number};
@@ -44,8 +44,25 @@ fn a_few_seeds_have_no_violation() {
 fn rare_combinations_have_no_violation() {
     assert_no_violation([
         1108, 20128, 20197, 20307, 20553, 20656, 20765, 20982, 21251, 21503, 21516, 21628, 21703, 21980, 22168, 23312,
-        23579, 25793, 25886, 26406, 27777, 28507, 28988,
+        23579, 25793, 25886, 26406, 27777, 28507, 28988, 29855, 29998, 30334, 32031, 32476, 33024,
     ]);
+}
+
+#[test]
+#[ignore = "slow: new-seeds"]
+fn a_weighbridge_raises_an_alarm_at_its_fifth_equal_weighing() {
+    let mut runner = Runner::new(Version::NEWEST).unwrap();
+    for (trucks, expected) in [(4, &[][..]), (5, &["scanner:scale1"])] {
+        let mut story = Story::new(Vec::from_iter(
+            (1..=trucks).map(|id| Truck::compliant(id, 100 * id as u64)),
+        ));
+        story.add(1, Mishap::Device(Source::Scale, DeviceFault::Stuck));
+        let ledger = runner.play(&story, &[]).unwrap().ledger;
+        assert_eq!(
+            Vec::from_iter(ledger.alarms().iter().map(|(key, _)| key.to_string())),
+            expected
+        );
+    }
 }
 
 #[test]

@@ -151,7 +151,9 @@ impl Ledger {
         // A scanner may deliver a bare image or a damaged record before the complete record. The unidentified
         // inspection that holds this incomplete version has the same image, but that does not make `scan` a copy.
         let holds_incomplete_version = |other: &Inspection| {
-            let is_image_only = |earlier: &Scan| earlier.files.len() == 1 && scan.files.len() > 1;
+            let is_image_only = |earlier: &Scan| {
+                earlier.files.len() == 1 && scan.files.len() > 1 && !self.may_belong_to_other_record(earlier, no)
+            };
             let mut scans = other.scans.iter().map(|recorded| &*recorded.scan);
             let is_incomplete = |earlier: &Scan| is_image_only(earlier) || earlier.is_damaged();
             other.is_unidentified()

@@ -16,6 +16,7 @@ use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::{Policy, Tier};
 use crate::screening::selection::Ground;
 use crate::sensing::evidence::Modality;
+use crate::sensing::scan::Scan;
 
 /// What a check establishes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -254,7 +255,7 @@ impl Inspection {
         if self.has_rescan_order() {
             return false;
         } else if !self.must_complete_checks() {
-            return self.conclusion.is_none() && self.has_unidentified_pass();
+            return self.has_unidentified_pass();
         }
         let measurements = Measurements::of(self, Some(policy));
         let mut checks = measurements
@@ -267,20 +268,26 @@ impl Inspection {
             || checks.any(|check| check.required && check.is_missed_by_lane())
     }
 
-    /// Returns whether a container that needs no scan is stopped for a pass that was never compared with its documents:
-    /// the numbers conflict, or it is declared empty and a misread image may show its load.
+    /// Returns whether an open notice says that the container's pass may never have been compared with its documents.
+    /// This counts even if it needs no scan, or officers released it before.
     fn has_unidentified_pass(&self) -> bool {
-        let mut notices = self
-            .scans
-            .iter()
-            .filter(|item| item.suspicion > Tier::Release && item.scan.is_candidate_notice());
-        self.stage == Stage::UnderReview
+        let is_unresolved = |notice: &Scan| {
+            if notice.has_finding(FindingCode::NumberConflict) {
+                self.has_number_conflict()
+            } else if notice.has_finding(FindingCode::ImageCopied) {
+                self.has_disputed_image()
+            } else {
+                // A misread image may show a load.
+                notice.is_candidate_notice() && self.manifest.empty && self.usable_scans().next().is_none()
+            }
+        };
+        matches!(self.stage, Stage::UnderReview | Stage::Held)
             && !self.is_unannounced()
             && !self.is_replaced_by_examination(Modality::Ocr)
-            && notices.any(|item| match item.scan.has_finding(FindingCode::NumberConflict) {
-                true => self.has_number_conflict(),
-                false => self.manifest.empty && self.usable_scans().next().is_none(),
-            })
+            && self
+                .scans
+                .iter()
+                .any(|item| item.suspicion > Tier::Release && is_unresolved(&item.scan))
     }
 
     /// Returns whether devices read different valid numbers on the container's truck, and no rescan has followed.
@@ -289,7 +296,7 @@ impl Inspection {
     }
 
     /// Returns whether another container's earlier image equals this one's, and no rescan has followed.
-    fn has_disputed_image(&self) -> bool {
+    pub(crate) fn has_disputed_image(&self) -> bool {
         self.has_notice_since_rescan(FindingCode::ImageCopied)
     }
 

@@ -207,7 +207,11 @@ impl Inspection {
         let passes = pass_before_rescan
             .into_iter()
             .chain(self.pass_complete.then_some(self.passes));
-        let scans = self.scans.iter().filter(|record| !record.detached);
+        // An image that only may be this container's is read in its own case.
+        let scans = self
+            .scans
+            .iter()
+            .filter(|record| !record.detached && !record.scan.has_finding(FindingCode::JoinUncertain));
         let pass_images = passes.filter_map(|pass| self.image_of_pass(pass));
         pass_images.chain(scans.filter_map(|scan| self.image_of_scan(scan)))
     }

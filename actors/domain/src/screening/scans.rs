@@ -22,6 +22,8 @@ pub const FIRST_SCAN_PASS: PassNo = PassNo(1001);
 /// The maximum time by which a scan may precede the arrival or ready time, in milliseconds. Allows for delays in
 /// reports and scanner links.
 pub(crate) const MAX_SCAN_LEAD_MS: u64 = 36 * 3600 * 1000;
+/// No truck returns to a device for another pass within this time.
+const SAME_PASS_MS: u64 = 30_000;
 /// Like `MAX_SCAN_LEAD_MS`, for a scan made before an export's gate-in. It is stricter because the load can be changed
 /// until the gate-in.
 const MAX_EXPORT_SCAN_LEAD_MS: u64 = 6 * 3600 * 1000;
@@ -463,7 +465,7 @@ impl Inspection {
             (recorded.scan.is_candidate_notice(), ScanFlaw::Candidate),
             (recorded.scan.is_notice(), ScanFlaw::Nearby),
             (
-                recorded.scan.has_finding(FindingCode::JoinUncertain),
+                recorded.scan.has_finding(FindingCode::JoinUncertain) || self.has_faulty_twin(&recorded.scan),
                 ScanFlaw::Candidate,
             ),
             (recorded.scan.clues.trial, ScanFlaw::Trial),
@@ -482,6 +484,22 @@ impl Inspection {
             ),
         ];
         flaws.into_iter().find_map(|(applies, flaw)| applies.then_some(flaw))
+    }
+
+    /// Whether a sound record and a faulty one of the same device were joined to one pass. The sound one may be a
+    /// neighbour's.
+    fn has_faulty_twin(&self, scan: &Scan) -> bool {
+        let is_faulty = |scan: &Scan| scan.has_finding(FindingCode::DeviceFault);
+        let mut faulty = self
+            .scans
+            .iter()
+            .filter(|other| is_faulty(&other.scan) && !other.detached);
+        faulty.any(|other| {
+            other.scan.origin.scanner() == scan.origin.scanner()
+                && other.scan.captured_at.0.abs_diff(scan.captured_at.0) <= SAME_PASS_MS
+                && scan.is_joined()
+                && !is_faulty(scan)
+        })
     }
 
     /// Returns the scans that can satisfy the selection.

@@ -13,3 +13,4 @@ portal-pass-incomplete = a part of the pass is missing or unreadable
 portal-log-gap = the portal's log has a gap in or before this pass, which may hide an alarm
 portal-neutron-burst = one sample has far more neutrons than the rest of the pass
 weighbridge-stuck = the weighbridge keeps reporting the same gross mass
+weighbridge-repeats = the two previous tickets have the same gross mass, so the weighbridge may be stuck

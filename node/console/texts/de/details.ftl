@@ -80,6 +80,7 @@ detail-portal-reports-alarm = der N42-Datensatz des Portals meldet einen Alarm
 detail-portal-reports-fault = das Portal meldet eine Störung während dieser Durchfahrt
 detail-portal-background-implausible = ein Gamma-Untergrund von { $rate } Impulsen/s ist für einen Portaldetektor unplausibel
 detail-portal-background-stuck = der Gamma-Untergrund ist seit Minuten unverändert
+detail-weighbridge-repeats = die beiden vorigen Wiegescheine haben dieselbe Bruttomasse; die Waage hängt möglicherweise
 detail-weighbridge-stuck = die Waage meldet immer dieselbe Bruttomasse
 detail-portal-counts-stuck = ein Gammadetektor meldet immer dieselbe Impulszahl
 detail-portal-counts-low = ein Gammadetektor zählt zu wenig für den Schatten eines Lkw

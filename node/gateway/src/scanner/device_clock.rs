@@ -92,7 +92,7 @@ pub(super) struct DeviceClock {
     has_stated_times: bool,
     /// Whether the latest record was late for a reason other than the clock.
     has_backlog: bool,
-    /// The latest corrected time among the records of the last poll that had any.
+    /// The latest corrected time among the records of earlier polls.
     previous_record_ms: Option<i64>,
     /// The offset and its uncertainty for each pending scan, fixed when the scan is first seen.
     corrections: BTreeMap<Vec<Fingerprint>, (i64, TimeSpan)>,
@@ -233,7 +233,7 @@ impl DeviceClock {
             }
             known.insert(group.fingerprints(), (offset_ms, doubt));
         }
-        self.previous_record_ms = latest_record_ms.or(self.previous_record_ms);
+        self.previous_record_ms = latest_record_ms.max(self.previous_record_ms).min(Some(now_ms));
         for group in groups {
             let (offset_ms, doubt) = known.get(&group.fingerprints()).copied().unwrap_or_default();
             self.corrections.insert(group.fingerprints(), (offset_ms, doubt));

@@ -150,7 +150,9 @@ impl Ledger {
         let mut scans = case.scans.iter().filter(|item| !item.detached);
         let blocked_only_by_scan = || {
             let mut blockers = self.release_blockers(case);
-            blockers.retain(|item| *item != Blocker::MissingEvidence || !case.has_open_gaps());
+            blockers.retain(|item| {
+                *item != Blocker::MissingEvidence || !(case.has_open_gaps() || case.has_disputed_image())
+            });
             (blockers.contains(&SuspiciousScan) || blockers.contains(&UploadedScan) || case.has_suspicious_conclusion())
                 && blockers.iter().all(|item| {
                     matches!(

@@ -333,7 +333,7 @@ impl Ledger {
         let is_matched = owners.iter().any(|vehicle| vehicle.is_near(during, window_ms));
         let at_delivery = key.and_then(|key| self.view_at_delivery(traffic, key, concern.received_at));
         if let Some((key, later)) = key.zip(at_delivery.as_ref()).filter(|_| !is_matched) {
-            owners.extend(self.owners_at_delivery(later, &traffic.unnumbered[&key], concern.received_at));
+            owners.extend(self.owners_at_delivery(traffic, later, &traffic.unnumbered[&key], concern.received_at));
         }
         let mut containers = BTreeMap::new();
         let vehicles = view

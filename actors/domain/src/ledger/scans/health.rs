@@ -48,7 +48,19 @@ impl Scanner {
     }
 
     pub(super) fn update_fault(&mut self, scan: &Scan) {
-        let find = |code| scan.findings.iter().find(|finding| finding.code == code);
+        // A few equal weighings can be chance, and deserve no alarm.
+        let is_certain = |finding: &&Finding| {
+            finding
+                .facts
+                .as_ref()
+                .is_none_or(|facts| facts.id() != "weighbridge-repeats")
+        };
+        let find = |code| {
+            scan.findings
+                .iter()
+                .filter(is_certain)
+                .find(|finding| finding.code == code)
+        };
         if let Some(installation) = &mut self.installation {
             installation.fault = find(FindingCode::DeviceFault).or(find(FindingCode::ClockOff)).cloned();
         }

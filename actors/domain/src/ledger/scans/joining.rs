@@ -68,7 +68,7 @@ pub(super) struct Attribution {
     pub(super) containers: usize,
     /// Whether the record could belong to a vehicle that was not sighted, because other records of the same scanner
     /// compete for this vehicle.
-    is_contested: bool,
+    pub(super) is_contested: bool,
     /// Records up to this lane time could change the result.
     depends_until: Timestamp,
     /// When the vehicle's latest sighting was recorded.
@@ -210,7 +210,7 @@ impl Ledger {
 
     /// Finds the vehicle that a record belongs to. Uses as few later records as possible, because their vehicles may
     /// not have been sighted yet.
-    fn attribute_to_vehicle(&self, traffic: &LaneTraffic, key: RecordKey) -> Option<Attribution> {
+    pub(super) fn attribute_to_vehicle(&self, traffic: &LaneTraffic, key: RecordKey) -> Option<Attribution> {
         let (record, at) = (traffic.unnumbered.get(&key)?, key.0);
         let window_ms = self.match_window_ms(record);
         let during = traffic.observation(key).during;

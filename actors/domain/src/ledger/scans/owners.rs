@@ -10,7 +10,7 @@ use crate::screening::join::{Interval, QUEUE_WAIT_MS, Vehicle, displaced_owners}
 use crate::sensing::scan::edit_distance;
 
 /// A record normally reaches the ledger within this many windows of its vehicle's pass.
-const DELIVERY_WINDOWS: u64 = 3;
+pub(super) const DELIVERY_WINDOWS: u64 = 3;
 
 impl LaneView<'_> {
     /// Whether `scanner` has no record that could be of `vehicle`.
@@ -84,7 +84,8 @@ impl Ledger {
     }
 
     /// Returns the vehicles that lack the record, and that something other than their stated time links to it: a number
-    /// like its misread one, or their delivery at a time when the record shows an unknown vehicle.
+    /// like its misread one, or their delivery at a time when the record shows an unknown vehicle. An unidentified
+    /// vehicle may also be one that another device identified after a queue.
     fn mistimed_owners<'v, 'a>(
         &self,
         traffic: &LaneTraffic,
@@ -95,8 +96,12 @@ impl Ledger {
         let (window_ms, during) = (self.match_window_ms(record), traffic.observation(key).during);
         let misread = traffic.misread.get(&key).and_then(|no| self.cases.get(*no));
         let nearby = Vec::from_iter(view.vehicles.iter().filter(|item| item.is_near(during, window_ms)));
-        let shows_unknown_vehicle =
-            nearby.is_empty() || nearby.iter().any(|item| self.containers_on(traffic, item).is_empty());
+        let unidentified = Vec::from_iter(
+            nearby
+                .iter()
+                .filter(|item| self.containers_on(traffic, item).is_empty()),
+        );
+        let shows_unknown_vehicle = nearby.is_empty() || !unidentified.is_empty();
         let is_linked = |vehicle: &Vehicle<'_>| {
             let mut sightings = vehicle
                 .0
@@ -110,7 +115,14 @@ impl Ledger {
                 }
             })
         };
-        let linked = view.vehicles.iter().filter(|vehicle| is_linked(vehicle));
+        let may_be_unidentified = |vehicle: &Vehicle<'_>| {
+            vehicle.is_near(during, QUEUE_WAIT_MS)
+                && unidentified.iter().any(|other| !other.shares_device_with(vehicle))
+        };
+        let linked = view
+            .vehicles
+            .iter()
+            .filter(|vehicle| is_linked(vehicle) || may_be_unidentified(vehicle));
         linked
             .filter(|vehicle| view.lacks_record(traffic, vehicle, Some(&record.scanner), window_ms))
             .collect()
@@ -135,21 +147,24 @@ impl Ledger {
     }
 
     /// Returns the possible owners of a record whose time is wrong: the vehicles that passed shortly before its
-    /// delivery, and have no certain record of its device.
+    /// delivery, and have no certain record of its device. In case it is late too, so are earlier ones without any.
     pub(super) fn owners_at_delivery<'v, 'a>(
         &self,
+        traffic: &LaneTraffic,
         view: &'v LaneView<'a>,
         record: &UnnumberedRecord,
         received_at: Timestamp,
     ) -> Vec<&'v Vehicle<'a>> {
-        let passed = Interval {
-            from: Timestamp(received_at.0.saturating_sub(QUEUE_WAIT_MS)),
-            until: received_at.plus_millis(DELIVERY_WINDOWS * self.match_window_ms(record)),
+        let (delivery, window_ms) = (Interval::instant(received_at), self.match_window_ms(record));
+        let is_owner = |vehicle: &&Vehicle<'_>| match vehicle.is_near(delivery, DELIVERY_WINDOWS * window_ms) {
+            true => !self.has_certain_record(view, vehicle, record),
+            false => {
+                vehicle.first_seen() < received_at
+                    && vehicle.is_near(delivery, QUEUE_WAIT_MS)
+                    && view.lacks_record(traffic, vehicle, Some(&record.scanner), window_ms)
+            }
         };
-        let vehicles = view.vehicles.iter().filter(|vehicle| vehicle.is_near(passed, 0));
-        vehicles
-            .filter(|vehicle| !self.has_certain_record(view, vehicle, record))
-            .collect()
+        view.vehicles.iter().filter(is_owner).collect()
     }
 
     /// Whether the device of `record` has a record that names `vehicle`, or is joined to it.

@@ -14,8 +14,9 @@ use crate::base::detail::Detail;
 use crate::base::finding::{Finding, FindingCode};
 use crate::base::id::{Digest, Timestamp};
 use crate::ledger::Ledger;
-use crate::screening::join::{ExpectedMass, Vehicle, overloaded_vehicles};
+use crate::screening::join::{ExpectedMass, QUEUE_WAIT_MS, Vehicle, overloaded_vehicles};
 use crate::screening::policy::Tier;
+use crate::screening::scans::RecordedScan;
 use crate::sensing::scan::{CONTAINERS_MAX, Origin, Scan, joined_placeholder_number};
 
 /// A record with more possible owners has a wrong time, and says nothing about any of them.
@@ -43,13 +44,16 @@ impl Ledger {
         {
             return None;
         }
+        if record.has_image && !self.may_show_an_empty(traffic, key, recorded) {
+            return None;
+        }
         let window_ms = self.match_window_ms(record);
         let view = self.wide_view(traffic, key.0, Some(&record.scanner), window_ms);
         let owners = self.possible_owners(traffic, &view, key, record);
         let is_matched = owners.iter().any(|vehicle| vehicle.is_near(own.during, window_ms));
         let mut suspects = self.contradicted_owners(traffic, &view, (key, record), owners);
         if !is_matched && let Some(later) = self.view_at_delivery(traffic, key, recorded.at) {
-            let owners = self.owners_at_delivery(&later, record, recorded.at);
+            let owners = self.owners_at_delivery(traffic, &later, record, recorded.at);
             let mut more = self.contradicted_owners(traffic, &later, (key, record), owners);
             more.retain(|vehicle| suspects.iter().all(|known| known.visits != vehicle.visits));
             suspects.extend(more);
@@ -65,6 +69,19 @@ impl Ledger {
         Some(joins.collect())
     }
 
+    /// Whether an image's vehicle is unknown, and a declared empty passed near its capture or delivery.
+    fn may_show_an_empty(&self, traffic: &LaneTraffic, key: RecordKey, image: &RecordedScan) -> bool {
+        let nearby = [key.0, image.at]
+            .into_iter()
+            .flat_map(|at| traffic.sightings_around(at, QUEUE_WAIT_MS));
+        let mut cases = nearby.filter_map(|((_, no), _)| self.cases.get(*no));
+        image.scan.containers == 1
+            && cases.any(|case| case.manifest.empty)
+            && self
+                .attribute_to_vehicle(traffic, key)
+                .is_none_or(|vehicle| vehicle.is_contested || vehicle.visits.is_empty())
+    }
+
     /// Returns those of a record's possible `owners` whose documents it may contradict.
     fn contradicted_owners<'v, 'a>(
         &self,
@@ -73,7 +90,14 @@ impl Ledger {
         (key, record): (RecordKey, &UnnumberedRecord),
         mut owners: Vec<&'v Vehicle<'a>>,
     ) -> Vec<Attribution> {
-        owners.retain(|vehicle| !vehicle.was_seen_by(Some(&record.scanner)) && !self.has_conflict(traffic, vehicle));
+        let has_lost_image = |vehicle: &Vehicle<'_>| {
+            let mut own = vehicle.0.iter().filter(|item| item.scanner() == Some(&record.scanner));
+            record.has_image && own.any(|item| self.may_have_lost_files(item, key.0))
+        };
+        owners.retain(|vehicle| {
+            (!vehicle.was_seen_by(Some(&record.scanner)) || has_lost_image(vehicle))
+                && !self.has_conflict(traffic, vehicle)
+        });
         if owners.len() > OWNERS_MAX {
             return Vec::new();
         }
@@ -91,6 +115,7 @@ impl Ledger {
             let (during, window_ms) = (traffic.observation(key).during, self.match_window_ms(record));
             owners.retain(|vehicle| {
                 (vehicle.is_near(during, window_ms) && !self.has_certain_record(view, vehicle, record))
+                    || has_lost_image(vehicle)
                     || view.lacks_record(traffic, vehicle, Some(&record.scanner), window_ms)
             });
             return owners.into_iter().map(attribute).filter(is_single_empty).collect();

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::Scanner;
+use super::owners::DELIVERY_WINDOWS;
 use super::traffic::{LaneTraffic, RecordKey, UnnumberedRecord, entries_around};
 use super::visits::MISREAD_CHARS_MAX;
 use crate::base::id::{DeviceId, Digest, InspectionNo, Timestamp};
@@ -13,7 +14,7 @@ use crate::screening::join::{
     HEADWAY_MIN_MS, Interval, Sighting, Vehicle, group_into_vehicles, merge_vehicles, unexplained_reads,
 };
 use crate::sensing::evidence::Modality;
-use crate::sensing::scan::{PassTiming, edit_distance};
+use crate::sensing::scan::{PassTiming, Scan, edit_distance};
 
 /// The maximum number of records, and of sightings, in a view.
 const VIEW_ENTRIES_MAX: usize = 200;
@@ -124,9 +125,15 @@ impl Ledger {
                 .any(|(key, failed)| Some(&failed.scanner) == read.scanner() && key.0 != read.at)
         };
         merge_vehicles(&mut view.vehicles, |image, read| {
-            image.during.gap_ms(read.during) <= window_ms
-                && (provides(image, Modality::Radiography)
-                    || (provides(image, Modality::Ocr) && !provides(read, Modality::Ocr) && is_unexpected(read)))
+            let gap_ms = image.during.gap_ms(read.during);
+            // Such a measurement is compared with no documents, so it pairs even if its clock is somewhat wrong.
+            let is_stray_measurement = || {
+                (provides(image, Modality::Radiography) || provides(image, Modality::Ocr))
+                    && !provides(read, Modality::Ocr)
+                    && is_unexpected(read)
+            };
+            gap_ms <= DELIVERY_WINDOWS * window_ms
+                && ((gap_ms <= window_ms && provides(image, Modality::Radiography)) || is_stray_measurement())
                 && read.record.is_some()
                 && !provides(read, Modality::Radiography)
                 && !has_rival(image, read)
@@ -241,6 +248,22 @@ impl Ledger {
             .get(sighting.visit)
             .and_then(|case| Some(case.scan_evidence(case.scan(sighting.record?.1)?)));
         sighting.at.0.abs_diff(at.0) < HEADWAY_MIN_MS && evidence.is_some_and(|evidence| evidence.is_empty())
+    }
+
+    /// Whether a bare image may be the lost file of a record that names another visit than `no`.
+    pub(super) fn may_belong_to_other_record(&self, image: &Scan, no: InspectionNo) -> bool {
+        let Some(traffic) = image.origin.lane().and_then(|lane| self.scans.traffic.lanes.get(&lane)) else {
+            return false;
+        };
+        let (at, scanner) = (
+            self.timing_of(image).lane_time(image.captured_at),
+            image.origin.scanner(),
+        );
+        let view = self.lane_view(traffic, (at, HEADWAY_MIN_MS), scanner, HEADWAY_MIN_MS);
+        let sightings = view.vehicles.iter().flat_map(|vehicle| &vehicle.0);
+        let incomplete = sightings.filter(|item| item.scanner() == scanner && self.may_have_lost_files(item, at));
+        let visits = Vec::from_iter(incomplete.map(|item| item.visit));
+        !visits.is_empty() && !visits.contains(&no)
     }
 
     /// Whether a sighting's record still belongs to the visit that it named.

@@ -122,7 +122,9 @@ impl<'a> Measurements<'a> {
             .filter(|scan| !scan.detached)
             .map(|scan| &scan.verdict);
         let concluded = self.case.conclusion.iter().map(|item| &item.verdict);
-        concluded.chain(scans).flat_map(|verdict| &verdict.gaps)
+        trial_portal_gap(self.case)
+            .into_iter()
+            .chain(concluded.chain(scans).flat_map(|verdict| &verdict.gaps))
     }
 
     /// Returns a sensor's best evidence. A rescan with another sensor can make up for it.
@@ -385,6 +387,17 @@ fn counted_scans(case: &Inspection) -> impl Iterator<Item = &RecordedScan> {
     case.scans
         .iter()
         .filter(|item| !item.scan.clues.trial && !item.scan.is_notice())
+}
+
+/// Returns the gap of a trial lane's portal that delivered nothing sound. Its alarm would have stopped the container.
+fn trial_portal_gap(case: &Inspection) -> Option<&Gap> {
+    let scans = || case.scans.iter().filter(|item| item.scan.clues.trial && !item.detached);
+    let is_measured = scans().flat_map(|item| &item.evidence).any(|position| {
+        case.evidence[*position as usize].evidence.modality == Modality::Radiation
+            && !case.is_faulty_evidence(*position)
+    });
+    let mut gaps = scans().flat_map(|item| &item.verdict.gaps);
+    gaps.find(|gap| gap.modality == Modality::Radiation && !is_measured)
 }
 
 fn scan_problem(case: &Inspection, scan: &RecordedScan) -> Option<NotMadeReason> {

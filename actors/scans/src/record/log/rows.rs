@@ -13,8 +13,10 @@ use crate::record::{Mapping, Record, container_numbers_in};
 const SEPARATORS: [char; 4] = [',', ';', '\t', '|'];
 /// A row that reaches this length with an unclosed quote is reported as malformed.
 const PARTIAL_ROW_BYTES_MAX: usize = 4096;
-/// Two trucks in a row can weigh the same. This many equal weighings mean that the weighbridge is stuck.
-const STUCK_WEIGHINGS: u32 = 3;
+/// Two trucks in a row can weigh the same. From this many equal weighings, they no longer pass a check.
+const DOUBTFUL_WEIGHINGS: u32 = 3;
+/// This many are no chance, even in a convoy of equal loads.
+const STUCK_WEIGHINGS: u32 = 5;
 /// Words that label a row of sums, in lower case.
 const TOTAL_WORDS: [&str; 14] = [
     "total",
@@ -277,9 +279,11 @@ impl CsvLog {
                 (previous, count) if *previous == mass => count.saturating_add((repeats == 0).into()),
                 _ => 1,
             };
-            record
-                .faults
-                .extend((count >= STUCK_WEIGHINGS).then(|| detail!("weighbridge-stuck")));
+            record.faults.extend(match count {
+                STUCK_WEIGHINGS.. => Some(detail!("weighbridge-stuck")),
+                DOUBTFUL_WEIGHINGS.. => Some(detail!("weighbridge-repeats")),
+                _ => None,
+            });
             self.gross_mass = (mass, count);
         }
         self.previous = (identity, repeats);
