@@ -61,13 +61,21 @@ impl Ledger {
             return;
         };
         let notice_id = |sighting: &Sighting<'_>| Digest::of(&to_bytes(&(lane, sighting.at)));
-        let mut view = self.wide_view(&traffic, at, None, self.widest_window_ms(lane));
-        // Only the changed vehicle and its neighbours are affected. The view may lack records of the others.
+        let view = self.wide_view(&traffic, at, None, self.widest_window_ms(lane));
+        // Only the changed vehicle, its neighbours and earlier conflicts are affected. A partial view may lack records of
+        // distant vehicles.
         let changed = view.vehicles.iter().position(|vehicle| vehicle.has_record(scan.id));
         let changed = changed.unwrap_or_else(|| view.vehicles.partition_point(|vehicle| vehicle.first_seen() < at));
-
-        view.vehicles.truncate(changed + NEIGHBOURS + 1);
-        let neighbours = view.vehicles.into_iter().skip(changed.saturating_sub(NEIGHBOURS));
+        let is_stopped = |item: &Sighting<'_>| {
+            let mut scans = self.cases.get(item.visit).into_iter().flat_map(|case| &case.scans);
+            scans.any(|item| item.scan.has_finding(FindingCode::NumberConflict))
+        };
+        let inner = NEIGHBOURS..view.vehicles.len().saturating_sub(NEIGHBOURS);
+        let affected = Vec::from_iter(view.vehicles.into_iter().enumerate().filter(|(index, vehicle)| {
+            index.abs_diff(changed) <= NEIGHBOURS
+                || ((!view.is_partial || inner.contains(index)) && vehicle.0.iter().any(is_stopped))
+        }));
+        let neighbours = affected.into_iter().map(|(_, vehicle)| vehicle);
         for vehicle in
             neighbours.filter(|vehicle| vehicle.is_near(Interval::instant(at), PassTiming::MAX_MS - QUEUE_WAIT_MS))
         {

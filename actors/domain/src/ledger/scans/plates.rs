@@ -13,6 +13,8 @@ use crate::sensing::scan::Scan;
 
 /// The maximum number of records that a new record is compared with.
 pub(super) const SAME_PLATE_MAX: usize = 32;
+/// Records that were delivered together are compared if their stated times differ by at most this.
+const TIME_ERROR_MAX_MS: u64 = 20 * 60 * 1000;
 
 impl LaneTraffic {
     /// Returns the records within `span_ms` of lane time `at` that share a plate with record `id`, regardless of
@@ -33,27 +35,37 @@ impl LaneTraffic {
 impl Ledger {
     /// Returns the records that the lane's other devices captured at about the same time as `scan`, nearest first. Each
     /// item is a record id with the commitments to its plates and staff names. Records of ended visits are omitted.
+    /// In case a time is wrong, it includes a record that was captured when the other of the two was delivered.
     pub fn nearby_name_commitments(&self, scan: &Scan) -> Vec<(Digest, Vec<Digest>)> {
         let Some(lane) = self.lane_of_scan(scan) else {
             return Vec::new();
         };
         let lane_time = |scan: &Scan| self.timing_of(scan).lane_time(scan.captured_at);
         let (at, span_ms) = (lane_time(scan), self.join_span_ms(lane));
+        let (reach_ms, window_ms) = (span_ms.max(TIME_ERROR_MAX_MS), self.widest_window_ms(lane));
         let visits = self.scans.traffic.lanes.get(&lane).into_iter().flat_map(|traffic| {
-            let sighted = traffic.sightings_around(at, span_ms).map(|((_, no), _)| *no);
+            let sighted = traffic.sightings_around(at, reach_ms).map(|((_, no), _)| *no);
             sighted.chain(entries_around(&traffic.unnumbered, at, span_ms).map(|(_, record)| record.source))
         });
         let recorded = visits
             .filter_map(|no| self.cases.get(no))
             .flat_map(|case| &case.scans)
-            .map(|attached| &*attached.scan);
+            .map(|attached| (&*attached.scan, attached.at));
+        let waiting = self.scans.traffic.inbox.records().map(|other| (other, self.now));
         let apart_ms = |other: &Scan| lane_time(other).0.abs_diff(at.0);
-        let mut near = Vec::from_iter(recorded.chain(self.scans.traffic.inbox.records()).filter(|other| {
+        let near = recorded.chain(waiting).filter(|(other, received_at)| {
+            let delivery_gap_ms = || {
+                received_at
+                    .0
+                    .abs_diff(at.0)
+                    .min(self.now.0.abs_diff(lane_time(other).0))
+            };
             !other.names.is_empty()
                 && other.origin.lane() == Some(lane)
                 && other.origin.scanner() != scan.origin.scanner()
-                && apart_ms(other) <= span_ms
-        }));
+                && (apart_ms(other) <= span_ms || (apart_ms(other) <= reach_ms && delivery_gap_ms() <= window_ms))
+        });
+        let mut near = Vec::from_iter(near.map(|(other, _)| other));
         near.sort_by_key(|other| (apart_ms(other), other.id));
         near.dedup_by_key(|other| other.id);
         near.into_iter()
