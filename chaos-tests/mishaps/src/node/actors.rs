@@ -182,7 +182,9 @@ impl Node<'_> {
         for allocation in self.driver.ledger.plan_allocation(self.driver.now, [0; 32]) {
             self.driver.send_as_leader(allocation).map_err(Error::msg)?;
         }
-        let Some(open) = self.driver.ledger.open_reviews().find(|open| open.holder.is_some()) else {
+        let ledger = &self.driver.ledger;
+        let current = ledger.analysts_on_duty().find_map(|(_, duty)| duty.held.first());
+        let Some(open) = current.and_then(|id| ledger.open_review(*id)) else {
             return Ok(());
         };
         let task = &open.review.task;
