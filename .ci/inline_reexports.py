@@ -10,6 +10,7 @@ It also reports an item as removed once it is #[doc(hidden)], which is how a ren
 """
 
 import functools
+import gc
 import json
 import sys
 from pathlib import Path
@@ -45,6 +46,15 @@ def resolve(file: Path, id_: int) -> tuple[Path, int]:
     return origin, definitions(origin)[key]
 
 
+def is_foreign_blanket_impl(file: Path, id_: int) -> bool:
+    """Whether another crate implements this trait for every type. Such items are most of the JSON, and no part of our API."""
+    item = load(file)["index"].get(str(id_))
+    if item is None or item["inner"]["impl"]["blanket_impl"] is None:
+        return False
+    trait = load(file)["paths"].get(str(item["inner"]["impl"]["trait"]["id"]))
+    return trait is not None and not trait["path"][0].startswith("portcullis")
+
+
 def inline(root: Path, unhide: bool) -> Any:
     """One crate's JSON with new ids, and with the re-exported items as its own."""
     ids: dict[tuple[Path, int], int] = {}
@@ -72,6 +82,8 @@ def inline(root: Path, unhide: bool) -> Any:
             return {}
         if key == "attrs" and unhide:
             return [attribute for attribute in value if attribute != {"other": "#[doc(hidden)]"}]
+        if key == "impls":
+            value = [id_ for id_ in value if not is_foreign_blanket_impl(file, id_)]
         if key == "use" and isinstance(value, dict) and value.get("id") is not None:
             return value | {"id": new_id(*resolve(file, value["id"]))}
         if isinstance(value, dict):
@@ -94,5 +106,7 @@ def inline(root: Path, unhide: bool) -> Any:
 if __name__ == "__main__":
     source, target = map(Path, sys.argv[-2:])
     target.mkdir()
+    # Each collection would walk all the loaded JSON.
+    gc.disable()
     for crate in source.glob("*.json"):
         (target / crate.name).write_text(json.dumps(inline(crate, "--unhide" in sys.argv)), encoding="utf-8")
