@@ -4,7 +4,8 @@ suites.py choose [--all | NAME...]    prints the suites to run, in order
 suites.py needs NAME...               prints their prerequisites
 suites.py run [--budget] NAME...      runs them, and prints what was left out
 
-With --budget, the first name is the rotating suite, as `choose` prints it.
+With --budget, the first name is the rotating suite, as `choose` prints it, and no suite starts after the Unix time in
+SLOW_SUITES_START_BY.
 """
 
 import json
@@ -25,7 +26,7 @@ ROOT = Path(__file__).resolve().parent.parent
 
 # In seconds.
 BUDGET = 720
-# A run that takes this long has hung. On a slow machine, the suites that are never left out can exceed the budget.
+# A run that takes this long has hung. On a slow machine, the rotating and always-run suites can exceed the budget.
 TIMEOUT = 2 * BUDGET
 # CI knows no base commit, so changes count by their age in commits.
 HALF_LIFE = 2
@@ -167,6 +168,10 @@ def run(suites: Mapping[str, Suite], names: Sequence[str], budgeted: bool) -> bo
     results: dict[str, tuple[bool, float]] = {}
     for name in names:
         start = time.monotonic()
+        if budgeted and time.time() > float(os.environ.get("SLOW_SUITES_START_BY", "inf")):
+            with open(os.environ["TEST_SKIP_LOG"], "a", encoding="utf-8") as log:
+                print(f"skipped [out-of-time] the slow suite {name}", file=log)
+            continue
         if budgeted and not may_start(suites[name], [suites[one] for one in results], start - began):
             continue
         print(f"\n== slow suite {name}", flush=True)

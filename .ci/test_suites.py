@@ -21,6 +21,7 @@ from suites import (
     may_start,
     recent_changes,
     rotation,
+    run,
     succeeds,
 )
 
@@ -39,7 +40,7 @@ def in_every_window(runs, length):
 
 
 class Choice(unittest.TestCase):
-    def test_every_suite_runs_in_any_30_consecutive_commits_even_on_a_very_slow_machine(self):
+    def test_every_suite_runs_in_any_30_consecutive_commits_even_if_the_budget_is_spent(self):
         runs = []
         for number in range(2000):
             finished = []
@@ -55,7 +56,7 @@ class Choice(unittest.TestCase):
             rotating = {suite.name for suite in suites if not suite.always}
             for stride in range(1, 100):
                 for name in rotating:
-                    first = (rotation(suites, run * stride)[1][0].name for run in range(100_000))
+                    first = (rotation(suites, turn * stride)[1][0].name for turn in range(100_000))
                     self.assertTrue(name in first, f"{name} starves at a stride of {stride}")
 
     def test_the_most_urgent_suite_fits_the_budget_beside_any_rotating_one(self):
@@ -84,16 +85,16 @@ class History(unittest.TestCase):
             archive.mkdir(parents=True)
             identity = ["-c", "user.name=test", "-c", "user.email=test@example.org", "-c", "commit.gpgSign=false"]
 
-            def run(*arguments):
+            def run_git(*arguments):
                 subprocess.run(["git", *identity, *arguments], cwd=full, check=True, capture_output=True)
 
-            run("init")
+            run_git("init")
             numbers = set()
             for name in "abc":
                 (full / name).touch()
-                run("add", name)
-                run("commit", "-m", name)
-                run("clone", "--depth=1", full.as_uri(), shallow / name)
+                run_git("add", name)
+                run_git("commit", "-m", name)
+                run_git("clone", "--depth=1", full.as_uri(), shallow / name)
                 with mock.patch("suites.ROOT", shallow / name):
                     numbers.add(commit_number())
                     self.assertEqual(recent_changes(), [[]])
@@ -163,3 +164,14 @@ class Commands(unittest.TestCase):
         began = time.monotonic()
         self.assertFalse(succeeds(["sleep", "600"], 0.01))
         self.assertLess(time.monotonic() - began, 300)
+
+    def test_a_run_that_is_out_of_time_starts_only_suites_that_were_asked_for(self):
+        suites = {"failing": Suite("failing", 1, commands=("false",), always=True)}
+        for seconds_left, budgeted, starts in [(600, True, True), (-1, True, False), (-1, False, True)]:
+            with (
+                tempfile.NamedTemporaryFile("r") as log,
+                mock.patch("suites.slow_tests", return_value={}),
+                mock.patch.dict("os.environ", SLOW_SUITES_START_BY=str(time.time() + seconds_left), TEST_SKIP_LOG=log.name),
+            ):
+                self.assertEqual(run(suites, ["failing"], budgeted), not starts)
+                self.assertEqual(log.read(), "" if starts else "skipped [out-of-time] the slow suite failing\n")
