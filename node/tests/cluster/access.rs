@@ -310,7 +310,7 @@ async fn node_joins_by_token_and_its_removal_logs_the_authenticated_caller() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: access"]
 async fn enabling_tls_preserves_existing_data() {
-    let mut port = TestSeaport::prepare_with_short_timeouts().await;
+    let mut port = TestSeaport::prepare().await;
     port.start(false);
     port.init(&[]).await;
     let endpoints = port.addresses.join(",");

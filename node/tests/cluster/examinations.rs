@@ -177,7 +177,7 @@ async fn correcting_an_examination_after_departure_updates_outcomes() {
     ] {
         assert!(table.contains(part), "{table}");
     }
-    let access_log = run_as(&port, ana, "access looks").await.ok_json().to_string();
+    let access_log = port.access_log(ana, &[]).await.to_string();
     assert!(
         access_log.contains("\"examination\"") && access_log.contains("\"photo\""),
         "{access_log}"

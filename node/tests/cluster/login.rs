@@ -73,11 +73,7 @@ async fn login_link_is_single_use_and_revocation_ends_the_session_on_all_nodes()
     assert_denied(&port.run_as("ben", &announce).await, "NOT_PERMITTED");
     let sessions = port.run_as("ben", &["access", "sessions"]).await.ok_json();
     assert_eq!(sessions["sessions"][0]["own"], true, "{sessions}");
-    // `access looks` lists the entries of the access log.
-    let access_log = port
-        .run_as("person-ana", &["access", "looks", "--inspection", &inspection])
-        .await
-        .ok_json();
+    let access_log = port.access_log("person-ana", &["--inspection", &inspection]).await;
     assert_eq!(access_log["looks"][0]["name"], "person/ben", "{access_log}");
     assert_eq!(access_log["looks"][0]["detail"], "MSKU1234565", "{access_log}");
     assert_denied(&port.run_as("ben", &["access", "looks"]).await, "NOT_PERMITTED");
@@ -118,7 +114,7 @@ async fn login_link_is_single_use_and_revocation_ends_the_session_on_all_nodes()
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: access"]
 async fn node_identity_issues_only_admin_links_and_isolated_node_serves_only_status() {
-    let mut port = TestSeaport::launch_with_short_timeouts().await;
+    let mut port = TestSeaport::launch().await;
     let for_ben = ["access", "link", "person/ben", "--reason", "night"];
     assert_denied(&port.run_as("node-1", &for_ben).await, "NOT_PERMITTED");
     let link = link_for(&port, "node-1", "person/ana").await;
@@ -219,7 +215,7 @@ async fn identity_provider_login_works_in_browser_and_cli() {
         return;
     };
     // The provider needs the nodes' redirect URIs, and the nodes need the provider's URL.
-    let mut port = TestSeaport::prepare_with_short_timeouts().await;
+    let mut port = TestSeaport::prepare().await;
     let redirect_uri = |address: &String| format!("http://{address}/login/done");
     let provider = Provider::start(&python, &port.addresses.iter().map(redirect_uri).collect::<Vec<_>>()).await;
     let login_config = |client: &str| {

@@ -180,8 +180,7 @@ async fn erasure_reaches_every_node_despite_downtime_and_proofs_still_verify() {
         texts.len() == 7 && texts.contains(&&*tip) && texts.contains(&TRADER_ID),
         "{export}"
     );
-    // `access looks` prints the access log, which records who has read what.
-    let access_log = port.run_as("person-ana", &["access", "looks"]).await.stdout;
+    let access_log = port.access_log("person-ana", &[]).await.to_string();
     assert!(
         ["parties", "party-search", "export"]
             .iter()

@@ -83,8 +83,10 @@ async fn repeated_refusals_and_bulk_reads_raise_alarms_and_structured_events() {
         .await
         .ok_json();
     let number = run_as_ana("inspection ls").await.ok_json()["inspections"][0]["number"].clone();
-    // `access looks` prints the access log, which records who has read what.
-    let access_log = run_as_ana(&format!("access looks --inspection {number}")).await.stdout;
+    let access_log = port
+        .access_log("person-ana", &["--inspection", &number.to_string()])
+        .await
+        .to_string();
     assert!(
         access_log.contains(r#""what":"readings""#),
         "a download by digest is listed under its inspection: {access_log}"
@@ -102,7 +104,7 @@ async fn repeated_refusals_and_bulk_reads_raise_alarms_and_structured_events() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: access"]
 async fn leader_with_expired_certificate_steps_down_and_recovers_after_renewal() {
-    let port = TestSeaport::launch_with_short_timeouts().await;
+    let port = TestSeaport::launch().await;
     port.run_as("person-ana", &["cluster", "wait", "--timeout", "30s"])
         .await
         .ok_json();

@@ -109,8 +109,7 @@ async fn selection_takes_two_officers_to_undo_and_its_reasons_are_hidden_from_te
         "retired"
     );
 
-    // `access looks` prints the access log, which records who has read what.
-    let access_log = port.run_as(BEN, &["access", "looks"]).await.ok_json();
+    let access_log = port.access_log(BEN, &[]).await;
     for (field, read) in [("what", "selection"), ("detail", "rules"), ("detail", "holds")] {
         let mut entries = access_log["looks"].as_array().unwrap().iter();
         assert!(

@@ -28,7 +28,7 @@ const RPC_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nodes_respond_consistently_and_survive_leader_and_full_cluster_crashes() {
-    let mut cluster = Cluster::start_with_short_timeouts(3, vec![portal_only_lane()]).await;
+    let mut cluster = Cluster::start(3, vec![portal_only_lane()]).await;
     every_node_serves_status_health_and_reflection(&cluster).await;
 
     let first = announce_request("req-1", "MSKU1234565", LANELESS_TERMINAL);

@@ -173,6 +173,15 @@ impl TestSeaport {
         run(&[args, &["--identity", &identity, "--endpoint", &endpoints]].concat()).await
     }
 
+    /// Returns the access log, once every node has responded in time.
+    pub(crate) async fn access_log(&self, reader: &str, filter: &[&str]) -> Value {
+        eventually("every node lists its access log", async || {
+            let output = self.run_as(reader, &[&["access", "looks"], filter].concat()).await;
+            (output.code == Some(0)).then(|| output.json()).ok_or(output.stderr)
+        })
+        .await
+    }
+
     pub(crate) async fn grant(&self, name: &str, role: &str, extra_args: &[&str]) -> Value {
         let args = [&["access", "grant", name, role, "--reason", "works here"], extra_args].concat();
         self.run_as("person-ana", &args).await.ok_json()

@@ -117,8 +117,7 @@ async fn hit_requires_review_and_dismissal_survives_list_updates_new_visits_and_
         json!([])
     );
     assert_eq!(hits(&port, LATER).await[0]["listed"]["entry_name"], "Dorvath Metals");
-    // `access looks` prints the access log, which records who has read what.
-    let access_log = port.run_as(BEN, &["access", "looks"]).await.stdout;
+    let access_log = port.access_log(BEN, &[]).await.to_string();
     assert!(
         access_log.contains("watchlist hits") && access_log.contains("watchlist check"),
         "{access_log}"

@@ -13,7 +13,7 @@ pub(crate) enum Timeouts {
     ///
     /// The first election and a leadership transfer do not wait for a timeout.
     Long,
-    /// For tests that kill, stop, isolate or restart nodes: failover takes about a second.
+    /// For tests that wait for many elections, or time one: failover takes about a second. A stalled disk can also cause one.
     ///
     /// Also for a single node that starts on existing data, as it waits `raft.election_max_ms` before it campaigns.
     Short,
