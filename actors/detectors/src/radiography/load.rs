@@ -36,6 +36,10 @@ const MAX_LENGTH_RATIO: f64 = 1.25;
 /// If the imaged and declared lengths differ by a factor between this one and `MAX_LENGTH_RATIO`, measurements are
 /// scaled to the declared length. Smaller differences come from the doors and from rounding to cells.
 const LENGTH_TOLERANCE: f64 = 1.04;
+/// The rows must span this fraction of the interior. It allows for a standard container that is declared as a high cube.
+const MIN_SPANNED_FRACTION: f64 = 0.85;
+/// The inner height of an 8-foot container, which is also about the inner width of a reefer.
+const SMALLEST_INTERIOR_MM: f64 = 2_240.0;
 /// The areal mass of a container filled with solid steel, in g/cm².
 const MAX_AREAL_MASS: f64 = 235.0 * 7.86;
 /// The minimum areal mass that counts as goods, in g/cm². Top views need a higher value, because floor cross members
@@ -65,6 +69,8 @@ pub(super) struct Load {
     pub(super) length: LengthCheck,
     /// An end of a container is outside the image.
     pub(super) truncated: bool,
+    /// The image ends above the container's floor or, in a top view, before its right wall.
+    pub(super) lacks_rows: bool,
     /// The unpenetrated fraction of the imaged area. With two containers, the larger of their fractions.
     pub(super) dark_fraction: f64,
     /// The mass of the goods in the imaged columns.
@@ -192,6 +198,24 @@ fn is_truncated(grid: &Grid, size_type: SizeType) -> bool {
     }
 }
 
+/// Returns whether the rows from the container's top edge on are too few to hold it, at the stated row pitch.
+fn lacks_rows(grid: &Grid, view: View, size_type: SizeType) -> bool {
+    let interior_mm = match view {
+        View::Side if size_type.may_be_low() => return false,
+        View::Side => size_type.inner_height_mm().unwrap_or(SMALLEST_INTERIOR_MM),
+        View::Above => SMALLEST_INTERIOR_MM,
+    };
+    let top_row = match grid.body_at(0.0) {
+        Some(body) => {
+            body.frame
+                .image_position(body.columns.start.midpoint(body.columns.end) as f64, 0.0)
+                .1
+        }
+        None => grid.raster().reported_rows().map_or(0.0, |rows| rows.start as f64),
+    };
+    (grid.raster().rows() as f64 - top_row) * grid.cell_mm().1 < MIN_SPANNED_FRACTION * interior_mm
+}
+
 /// Returns the larger unpenetrated fraction of two containers, so that a light container cannot offset a dark one.
 /// Returns `None` unless there are two.
 fn max_twin_dark_fraction(grid: &Grid, (from, to): (usize, usize)) -> Option<f64> {
@@ -286,6 +310,7 @@ impl Load {
             coverage,
             length: extent.length,
             truncated: is_truncated(grid, size_type),
+            lacks_rows: lacks_rows(grid, view, size_type),
             dark_fraction: max_twin_dark_fraction(grid, (from, to)).unwrap_or(if area > 0.0 {
                 dark_area / area
             } else {

@@ -25,8 +25,8 @@
 //! # Image quality
 //! Each result has a detection capability, which states how well the load could be observed. It is `Shielded`
 //! (inconclusive) until the pass ends. It remains so if less than half the container was scanned, more than a quarter
-//! of the scanned area is unpenetrated, the finished image lacks an end of the container, or neither the image nor the
-//! scanner locates the container.
+//! of the scanned area is unpenetrated, the finished image lacks an end or rows of the container, or neither the image
+//! nor the scanner locates the container.
 //!
 //! The detection capability is `Degraded` if a noticeable part is missing or dark, no container is found in the rows
 //! where the scanner reports one, or its length does not match the declaration (see `quality`).
@@ -83,9 +83,9 @@ pub use site::{Classifier, LinearMap, SiteModelParts};
 pub use size_type::SizeType;
 
 /// Name and version of this interpreter.
-pub const VERSION: &str = "radiography-areal/5";
+pub const VERSION: &str = "radiography-areal/6";
 /// Name and version when a trained model is used. The model's digest is appended.
-const MODEL_VERSION: &str = "radiography-learned/4";
+const MODEL_VERSION: &str = "radiography-learned/5";
 
 /// The maximum number of threat reports per pass. Further reports are ignored.
 pub const REPORTS_MAX: usize = 16;

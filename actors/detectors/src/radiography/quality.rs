@@ -19,7 +19,7 @@ impl RadiographyInterpreter {
     /// Returns whether the pass has ended and covers the whole load, as required by models that score the image as a
     /// whole.
     pub(super) fn is_fully_imaged(&self, grid: &Grid, load: &Load) -> bool {
-        self.finished && grid.is_located() && load.coverage >= MIN_CLEAR_COVERAGE && !load.truncated
+        self.finished && grid.is_located() && load.coverage >= MIN_CLEAR_COVERAGE && !load.truncated && !load.lacks_rows
     }
 
     /// Returns how well the load could be observed. `Shielded` means that the image is inconclusive, for any reason.
@@ -27,6 +27,7 @@ impl RadiographyInterpreter {
         let position_unknown = !grid.is_located() && grid.raster().reported_rows().is_none();
         if !self.finished
             || position_unknown
+            || load.lacks_rows
             || load.coverage < MIN_USABLE_COVERAGE
             || load.dark_fraction > MAX_USABLE_DARK_FRACTION
         {
@@ -87,6 +88,9 @@ impl RadiographyInterpreter {
                 percent = Value::fixed(load.coverage * 100.0, 0)
             );
             report(FindingCode::ColumnsMissing, "image", detail);
+        }
+        if load.lacks_rows {
+            report(FindingCode::ColumnsMissing, "height", detail!("image-rows-cut-off"));
         }
         if self.strips_out_of_order > 0 {
             let detail = detail!("image-strips-out-of-order", count = self.strips_out_of_order);

@@ -45,6 +45,11 @@ impl SizeType<'_> {
         matches!(self.type_letter(), Some('K' | 'T'))
     }
 
+    /// Returns whether this is a half-height container or a platform.
+    pub(super) fn may_be_low(self) -> bool {
+        matches!(self.0.chars().nth(1), Some('8' | '9')) || self.type_letter() == Some('P')
+    }
+
     fn type_letter(self) -> Option<char> {
         self.0.chars().nth(2)
     }

@@ -136,6 +136,41 @@ fn detects_and_locates_block_in_uniform_goods() {
     );
 }
 
+#[test]
+fn image_with_too_few_rows_for_its_container_is_inconclusive() {
+    let is_cut_off = |view, size_type: &str, rows: u32| {
+        let mut image = strip(0, COLUMNS, half_full);
+        let columns = image.energies[0].pixels.chunks(ROWS as usize);
+        image.energies[0].pixels = columns.flat_map(|column| &column[..rows as usize]).copied().collect();
+        image.height = rows;
+        image.container_rows = Some(RowRange {
+            first: AIR_ROWS,
+            end: rows,
+        });
+        let mut interpreter = RadiographyInterpreter::for_view(view);
+        interpreter.push_strip(&image);
+        interpreter.finish();
+        let result = interpreter.interpret(&Manifest {
+            size_type: size_type.into(),
+            ..rice_manifest()
+        });
+        let is_reported = finding_codes(&result).contains(&FindingCode::ColumnsMissing);
+        assert_eq!(
+            result.ability == DetectionCapability::Shielded,
+            is_reported,
+            "{result:?}"
+        );
+        is_reported
+    };
+    for view in [View::Side, View::Above] {
+        for size_type in ["22G1", ""] {
+            let cut_off = [100, 155, 200, ROWS].map(|rows| is_cut_off(view, size_type, rows));
+            assert_eq!(cut_off, [true, true, true, false], "{view:?} {size_type}");
+        }
+    }
+    assert!(!is_cut_off(View::Side, "28U1", 155), "a half-height container fits");
+}
+
 /// Cartons of about 65 g/cm², stacked 1.7 m high.
 fn cartons(_: u32, row: u32) -> f64 {
     if row > 70 { 0.07 } else { 1.0 }

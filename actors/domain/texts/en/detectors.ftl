@@ -115,6 +115,7 @@ image-origin-roof = below the roof
 image-outside-training = { $condition } { $value } { $unit }; the model was trained on { $range } { $unit }
 image-previews-ignored = pages that are marked as previews were not read: { $pages }
 image-region = { $width_m } x { $height_m } m at { $from_front_m } m from the front, { $offset_m } m { $origin } (pixels { $left_px },{ $top_px } to { $right_px },{ $bottom_px })
+image-rows-cut-off = the image's rows cover only part of the container; send all rows, or correct the pixel size
 image-rows-interpolated = { $rows } of { $total } rows
 image-rows-without-beam = the references of { $rows } rows show no beam
 image-rule-score = { $reason }: { $weight_db } dB

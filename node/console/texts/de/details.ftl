@@ -7,6 +7,7 @@ detail-radiation-source-nuclides-and-neutrons = { $nuclides } und Neutronen
 detail-gamma-source-industrial = eine industrielle Quelle
 detail-image-mass-differs = { $measured_kg } kg im Bild, { $declared_kg } kg für den durchleuchteten Teil angemeldet, Sigma { $sigma_kg } kg
 detail-image-not-penetrated = { $percent } % der durchleuchteten Ladung
+detail-image-rows-cut-off = die Zeilen des Bildes decken nur einen Teil des Containers ab; alle Zeilen senden oder die Pixelgröße berichtigen
 detail-magnetic-dipole = { $moment_a_m2 } A m², { $from_front_m } m von vorn, { $from_centre_m } m { $side } der Mitte, { $height_m } m hoch, Stärke { $power }
 detail-magnetic-masked-by-vehicle = in { $percent } % des Containers überdeckt das Fahrzeug jedes Signal
 detail-magnetic-side-left = links
