@@ -2,6 +2,7 @@
 
 mod declared;
 mod gaps;
+mod legacy;
 mod sensors;
 
 pub use self::declared::DeclaredValue;
@@ -224,17 +225,6 @@ impl Inspection {
         let checks = self.checks_under(None).into_iter();
         let not_made = checks.filter(|check| matches!(check.state, CheckState::NotMade(_)));
         not_made.map(|check| check.kind).collect()
-    }
-
-    /// Returns whether the visit has nothing that only cluster version 7 and later record.
-    pub(crate) fn predates_checks(&self) -> bool {
-        let concluded = self.conclusion.iter().map(|item| &item.verdict);
-        let mut verdicts = concluded.chain(self.scans.iter().map(|item| &item.verdict));
-        let measured = self.evidence.iter().flat_map(|item| &item.evidence.findings);
-        let mut findings = measured.map(|item| &item.finding).chain(&self.findings);
-        !self.live_passes.is_recorded()
-            && verdicts.all(|verdict| verdict.gaps.is_empty())
-            && findings.all(|finding| finding.facts.is_none())
     }
 
     /// Like [`Self::checks`]. Without a policy, only the verdicts tell which sensors were required.
