@@ -12,6 +12,12 @@ use crate::screening::policy::Tier;
 use crate::sensing::scan::{Scan, is_container_number};
 
 impl Ledger {
+    /// A record joined the vehicle in its window, whatever came before it.
+    pub(in crate::ledger) fn legacy_may_replace_unusable_record(&self) -> Option<bool> {
+        self.before(Rule::PassesFollowVehicles)?;
+        Some(false)
+    }
+
     /// Records were instants, a misread one was never joined, and an alarm stopped the containers in its window.
     pub(in crate::ledger) fn legacy_track_scan(
         &mut self,

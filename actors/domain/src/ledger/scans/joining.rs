@@ -276,6 +276,7 @@ impl Ledger {
                 times[last_index].during,
             )
             .filter(|_| !has_competing_record && !self.is_out_of_order(vehicle, &vehicles))
+            .filter(|_| !self.may_replace_unusable_record(traffic, (&same_scanner, position), vehicle, &vehicles))
         })
     }
 

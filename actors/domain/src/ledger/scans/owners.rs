@@ -4,9 +4,10 @@
 use super::traffic::{LaneTraffic, RecordKey, UnnumberedRecord};
 use super::vehicles::LaneView;
 use super::visits::MISREAD_CHARS_MAX;
+use crate::base::finding::FindingCode;
 use crate::base::id::{DeviceId, Timestamp};
 use crate::ledger::Ledger;
-use crate::screening::join::{Interval, QUEUE_WAIT_MS, Vehicle, displaced_owners};
+use crate::screening::join::{Interval, QUEUE_LENGTH_MAX, QUEUE_WAIT_MS, Vehicle, displaced_owners};
 use crate::sensing::scan::edit_distance;
 
 /// A record normally reaches the ledger within this many windows of its vehicle's pass.
@@ -126,6 +127,37 @@ impl Ledger {
         linked
             .filter(|vehicle| view.lacks_record(traffic, vehicle, Some(&record.scanner), window_ms))
             .collect()
+    }
+
+    /// Whether `records[position]` is usable, but a queue may have put it in the place of an unusable record of `vehicle`.
+    /// Joining it would then pass a check that was never made.
+    pub(super) fn may_replace_unusable_record(
+        &self,
+        traffic: &LaneTraffic,
+        (records, position): (&[RecordKey], usize),
+        vehicle: &Vehicle<'_>,
+        vehicles: &[Vehicle<'_>],
+    ) -> bool {
+        if let Some(may_replace) = self.legacy_may_replace_unusable_record() {
+            return may_replace;
+        }
+        let is_unusable = |index: &usize| {
+            let (_, id) = records[*index];
+            let mut copies = self
+                .inspections_with_scan(id)
+                .filter_map(|no| self.cases.get(no)?.scan(id));
+            copies.any(|item| item.scan.is_damaged() || item.scan.has_finding(FindingCode::DeviceFault))
+        };
+        let may_be_of_vehicle = |index: usize| {
+            let times = Vec::from_iter(records.iter().map(|key| traffic.observation(*key)));
+            traffic.unnumbered.get(&records[index]).is_some_and(|record| {
+                let unsettled = Vec::from_iter(vehicles.iter().filter(|item| !item.was_seen_by(Some(&record.scanner))));
+                let owners = displaced_owners(&times, index, &unsettled, self.tolerance_of(record));
+                owners.into_iter().any(|owner| std::ptr::eq(unsettled[owner], vehicle))
+            })
+        };
+        let earlier = position.saturating_sub(QUEUE_LENGTH_MAX)..position;
+        !is_unusable(&position) && earlier.filter(is_unusable).any(may_be_of_vehicle)
     }
 
     /// Returns the traffic at a record's delivery, if that was long after its stated time.
