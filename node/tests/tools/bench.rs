@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
-use portcullis_test_support::Missing;
+use portcullis_test_support::{Missing, take_all_cluster_slots};
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 use serde_json::Value;
 use tempfile::TempDir;
@@ -550,6 +550,8 @@ async fn visits_are_measured_with_restart_backups_and_restore() {
 #[tokio::test]
 #[ignore = "slow: demo"]
 async fn scheduler_misses_at_most_half_as_many_deadlines_as_round_robin_when_a_lane_fails() {
+    // The simulation takes a minute of CPU time.
+    take_all_cluster_slots();
     let report = bench(&["schedule"]).await;
     let row = &report["results"][0];
     assert!(number_field(row, "missed_by_round_robin") > 300.0, "{row}");
