@@ -82,7 +82,7 @@ def inline(root: Path, unhide: bool) -> Any:
             return {}
         if key == "attrs" and unhide:
             return [attribute for attribute in value if attribute != {"other": "#[doc(hidden)]"}]
-        if key == "impls":
+        if key == "impls" and isinstance(value, list):
             value = [id_ for id_ in value if not is_foreign_blanket_impl(file, id_)]
         if key == "use" and isinstance(value, dict) and value.get("id") is not None:
             return value | {"id": new_id(*resolve(file, value["id"]))}
