@@ -95,6 +95,10 @@ def inline(root: Path, unhide: bool) -> Any:
         return new_id(file, value) if key in ID_KEYS and isinstance(value, int) else value
 
     root_id = new_id(root, load(root)["root"])
+    # The tool needs this trait, which only blanket implementations may mention.
+    for number, known in load(root)["paths"].items():
+        if known["path"] == ["core", "marker", "Sized"]:
+            new_id(root, int(number))
     while pending:
         file, id_ = pending.pop()
         for table, copies in (("index", index), ("paths", paths)):
