@@ -45,6 +45,7 @@ fn rare_combinations_have_no_violation() {
     assert_no_violation([
         1108, 20128, 20197, 20307, 20553, 20656, 20765, 20982, 21251, 21503, 21516, 21628, 21703, 21980, 22168, 23312,
         23579, 25793, 25886, 26406, 27777, 28507, 28988, 29855, 29998, 30334, 32031, 32476, 32921, 33024, 38955, 50648,
+        60053,
     ]);
 }
 
@@ -62,6 +63,20 @@ fn a_weighbridge_raises_an_alarm_at_its_fifth_equal_weighing() {
             Vec::from_iter(ledger.alarms().iter().map(|(key, _)| key.to_string())),
             expected
         );
+    }
+}
+
+#[test]
+fn a_slow_follower_does_not_shift_an_alarm_to_the_truck_in_front() {
+    let mut campaign = Campaign::new(Version::NEWEST).unwrap();
+    for wait_s in [50, 150] {
+        let suspect = Truck {
+            cargo: Cargo::WeakNeutronSource,
+            ..Truck::compliant(SUSPECT, 640)
+        };
+        let mut story = Story::new(vec![Truck::compliant(2, 625), suspect, Truck::compliant(4, 665)]);
+        story.add(4, Mishap::Truck(TruckFault::WaitsAfterPortalSeconds(wait_s)));
+        assert!(campaign.judge(&story).violations.is_empty(), "{story}");
     }
 }
 

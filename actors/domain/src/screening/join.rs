@@ -7,7 +7,7 @@ mod mass;
 mod order;
 
 pub(crate) use self::mass::{ExpectedMass, overloaded_vehicles};
-pub(crate) use self::order::{QUEUE_LENGTH_MAX, QUEUE_WAIT_MS, displaced_owners};
+pub(crate) use self::order::{QUEUE_LENGTH_MAX, QUEUE_WAIT_MS, displaced_owners, owner_without_repeats};
 use crate::base::id::{DeviceId, Digest, InspectionNo, Timestamp};
 use crate::sensing::scan::TimeSpan;
 

@@ -7,7 +7,9 @@ use super::visits::MISREAD_CHARS_MAX;
 use crate::base::finding::FindingCode;
 use crate::base::id::{DeviceId, Timestamp};
 use crate::ledger::Ledger;
-use crate::screening::join::{Interval, QUEUE_LENGTH_MAX, QUEUE_WAIT_MS, Vehicle, displaced_owners};
+use crate::screening::join::{
+    Interval, QUEUE_LENGTH_MAX, QUEUE_WAIT_MS, Vehicle, displaced_owners, owner_without_repeats,
+};
 use crate::sensing::scan::edit_distance;
 
 /// A record normally reaches the ledger within this many windows of its vehicle's pass.
@@ -72,7 +74,9 @@ impl Ledger {
         });
         if let Some(index) = records.iter().position(|other| *other == key) {
             let records = Vec::from_iter(records.iter().map(|key| traffic.observation(*key)));
-            let displaced = displaced_owners(&records, index, &unsettled, tolerance);
+            let mut displaced = displaced_owners(&records, index, &unsettled, tolerance);
+            // A join may have taken one record for a repeat, only because the vehicle of another had not arrived.
+            displaced.extend(owner_without_repeats(&records, index, &unsettled, tolerance.window_ms));
             add_vehicles(&mut owners, displaced.into_iter().map(|vehicle| unsettled[vehicle]));
         }
         let is_swapped = |other: &&Vehicle<'_>| owners.iter().any(|owner| owner.is_swapped_with(other));

@@ -42,6 +42,17 @@ fn pair_in_order(records: &[Observation], vehicles: &[&Vehicle<'_>], window_ms: 
     records.iter().map(place).collect()
 }
 
+/// Returns the vehicle of `records[index]` if no record is a repeat, and any surplus is of vehicles still on their way.
+pub(crate) fn owner_without_repeats(
+    records: &[Observation],
+    index: usize,
+    vehicles: &[&Vehicle<'_>],
+    window_ms: u64,
+) -> Option<usize> {
+    let own = pair_in_order(records, vehicles, window_ms)[index];
+    own.is_paired.then_some(own.vehicle)
+}
+
 /// Returns the indices of the vehicles that `records[index]` may belong to if a vehicle was delayed, a record was lost
 /// or a clock is wrong. `records` are those of one device, and both lists are in order of time.
 pub(crate) fn displaced_owners(
