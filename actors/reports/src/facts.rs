@@ -383,8 +383,12 @@ impl Defects {
 
 impl SelectionSummary {
     fn from_selection(selection: &Selection, outcome_ppm: u32) -> Self {
-        let is_untargeted =
-            |ground: &Ground| matches!(ground, Ground::Random(_) | Ground::Everything | Ground::NotChecked(_));
+        let is_untargeted = |ground: &Ground| {
+            matches!(
+                ground,
+                Ground::Random(_) | Ground::Tie | Ground::Everything | Ground::NotChecked(_)
+            )
+        };
         let [a, b, c, d, ..] = selection.policy.0;
         Self {
             channel: selection.channel(),

@@ -237,6 +237,7 @@ mod tests {
             passive: Vec::new(),
             grounds: Vec::new(),
             risk: 0,
+            indicators: Vec::new(),
             history: TraderHistory::default(),
             draw: None,
             scan_ppm: 0,

@@ -385,6 +385,7 @@ fn ground_code(ground: &Ground) -> &'static str {
         Ground::Random(_) => "random",
         Ground::Risk(_) => "risk",
         Ground::Budget => "budget",
+        Ground::Tie => "tie",
         Ground::Manifest => "manifest",
         Ground::Referral(_) => "referral",
         Ground::Carried(_) => "carried",

@@ -139,6 +139,20 @@ impl Store {
             .unwrap_or_default())
     }
 
+    /// Returns up to `max` inspections of the trader in the record `party` that precede `before`, newest first. Exercises
+    /// and withdrawn announcements are left out.
+    pub fn earlier_visits(&self, party: Digest, before: InspectionNo, max: usize) -> Result<Vec<InspectionNo>, Error> {
+        let query = "
+            SELECT inspection FROM (
+                SELECT inspection FROM appearance_by_trader
+                WHERE trader = (SELECT trader FROM by_id WHERE prefix = substr(?1, 1, 4) AND id = ?1) AND inspection < ?2
+                ORDER BY inspection DESC LIMIT ?3
+            ) CROSS JOIN visit USING (inspection) WHERE counted ORDER BY inspection DESC";
+        let (before, max) = (saturating_i64(before.0), saturating_i64(max as u64));
+        self.statements()
+            .all(query, params![&party.0[..], before, max], inspection_from_row)
+    }
+
     /// Whether the log refers to a record that this store lacks.
     pub fn is_missing(&self, id: Digest) -> Result<bool, Error> {
         let query = "SELECT 1 FROM by_id WHERE prefix = substr(?1, 1, 4) AND id = ?1 AND cell IS NULL AND erased = 0";

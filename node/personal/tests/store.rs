@@ -189,6 +189,8 @@ fn history_counts_earlier_visits_across_spellings_and_reflects_corrections() {
         found,
     };
     assert_eq!(store.history(current).unwrap(), history(2, 2, 2));
+    assert_eq!(store.earlier_visits(current, no(6), 9).unwrap(), [no(5), no(1)]);
+    assert_eq!(store.earlier_visits(current, no(6), 1).unwrap(), [no(5)]);
     assert_eq!(store.history(first).unwrap(), TraderHistory::default());
     apply(&mut store, 8, [Change::Examined(no(1), false), Change::Erased(first)]);
     assert_eq!(

@@ -9,6 +9,7 @@ use serde_json::json;
 use super::case_file;
 use super::json::to_json;
 use super::request::{RequestOptions, build_context, may_call, print_receipt, require_visit_support, to_proto_context};
+use super::selection::show::render_indicators;
 use super::words;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure, sanitize_text};
@@ -141,6 +142,13 @@ pub(super) async fn show(cluster: &Cluster, output: &mut Output, target: Target,
         print_stderr(format!("The parties cannot be shown: {}", sanitize_text(&failure.what)));
         Vec::new()
     });
+    let indicators = fetch_indicators(cluster, &response).await.unwrap_or_else(|failure| {
+        print_stderr(format!(
+            "The risk indicators cannot be shown: {}",
+            sanitize_text(&failure.what)
+        ));
+        Vec::new()
+    });
     if !output.is_json() {
         mark_second_officer_required(cluster, &mut response).await;
     }
@@ -153,14 +161,17 @@ pub(super) async fn show(cluster: &Cluster, output: &mut Output, target: Target,
         || {
             let mut json = to_json("GetInspectionResponse", &response);
             json["sums_add_up"] = json!(score_errors.is_empty());
+            if !indicators.is_empty() {
+                json["indicators"] = indicators.iter().map(|item| to_json("RiskIndicator", item)).collect();
+            }
             if !parties.is_empty() {
                 json["parties"] = parties.iter().map(|party| to_json("NamedParty", party)).collect();
             }
             json
         },
         |layout| match &response.inspection {
-            Some(case) if !full => case_file::summary::render_case(case, layout),
-            _ => case_file::render(&response, &parties, layout),
+            Some(case) if !full => case_file::summary::render_case(case, &indicators, layout),
+            _ => case_file::render(&response, &parties, layout) + &render_indicators(&indicators, layout),
         },
     )?;
     if score_errors.is_empty() {
@@ -214,6 +225,25 @@ async fn fetch_parties(
         consistency: v1::Consistency::Local.into(),
     };
     Ok(cluster.call(&request).await?.parties)
+}
+
+/// Fetches the risk indicators of a case's selection, if the caller may read them.
+async fn fetch_indicators(
+    cluster: &Cluster,
+    response: &v1::GetInspectionResponse,
+) -> Result<Vec<v1::RiskIndicator>, Failure> {
+    let is_selected = |case: &&v1::Inspection| case.channel() != v1::Channel::Unspecified;
+    let Some(case) = response.inspection.as_ref().filter(is_selected) else {
+        return Ok(Vec::new());
+    };
+    if !may_call(cluster, "TargetingService/GetSelection").await? {
+        return Ok(Vec::new());
+    }
+    let request = v1::GetSelectionRequest {
+        inspection: case.number,
+        consistency: v1::Consistency::Local.into(),
+    };
+    Ok(cluster.call(&request).await?.selection.unwrap_or_default().indicators)
 }
 
 /// Fetches an inspection from any reachable node, with local consistency.

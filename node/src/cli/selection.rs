@@ -1,6 +1,6 @@
 //! `portcullis selection`: shows, waives and withdraws the selection of containers for customs controls.
 
-mod show;
+pub(super) mod show;
 mod status;
 mod withdraw;
 

@@ -87,6 +87,10 @@ impl SelectionTracker {
                 Channel::Release | Channel::DocumentCheck => {}
                 _ if has_reason("random") => report.random += 1,
                 _ if has_reason("budget") => report.by_risk += 1,
+                _ if has_reason("tie") => {
+                    report.by_risk += 1;
+                    report.tied += 1;
+                }
                 _ => report.mandatory += 1,
             }
             let found = inspection.examination() == ExaminationResult::Found;
@@ -116,7 +120,10 @@ pub(super) struct SelectionReport {
     /// `budget_used_percent` plus mandatory selections, which do not count against the budget.
     scanned_percent: f64,
     random: u32,
+    /// Containers selected with the rest of the budget, including `tied`.
     by_risk: u32,
+    /// Containers drawn among equal risks.
+    tied: u32,
     mandatory: u32,
     /// Containers with an examination record.
     examinations: u32,
@@ -153,14 +160,15 @@ impl SelectionReport {
         let threats = &self.threats;
         format!(
             "channels     {}\n\
-             budget       {} % used of {} %: {} at random, {} by risk; {} % selected with {} mandatory on top\n\
+             budget       {} % used of {} %: {} at random, {} by risk, {} drawn in ties; {} % selected with {} mandatory on top\n\
              caught       {} threats found in {} examinations, {} more await an officer\n\
              missed       {} threats released on documents, {} after a scan\n",
             Channel::ALL.map(count).join(", ").replace('_', " "),
             self.budget_used_percent,
             self.budget_percent,
             self.random,
-            self.by_risk,
+            self.by_risk - self.tied,
+            self.tied,
             self.scanned_percent,
             self.mandatory,
             threats.found,

@@ -81,7 +81,7 @@ async fn trained_model_scores_manifests_on_every_node_and_survives_a_crash() {
     assert_eq!(trained["fits_the_log"], true);
 
     let rule_evidence = Box::pin(manifest_evidence(&cluster, 2, "before", "MSKU1234565")).await;
-    assert_eq!(rule_evidence.interpreter, "manifest-rules/2");
+    assert_eq!(rule_evidence.interpreter, "manifest-rules/3");
 
     // A model must be added before a policy can reference it. The policy goes in a separate directory, because a model
     // file next to it would be uploaded automatically.
@@ -107,7 +107,7 @@ async fn trained_model_scores_manifests_on_every_node_and_survives_a_crash() {
 
     let model_evidence = Box::pin(manifest_evidence(&cluster, 3, "after", "CBHU6192031")).await;
     assert!(
-        model_evidence.interpreter.starts_with("manifest-learned/2:"),
+        model_evidence.interpreter.starts_with("manifest-learned/3:"),
         "{}",
         model_evidence.interpreter
     );

@@ -36,6 +36,13 @@ async fn selection_takes_two_officers_to_undo_and_its_reasons_are_hidden_from_te
     );
     assert_eq!(first_selection["draw"]["verified"], true);
 
+    // "steel" does not say what the goods are. Only customs sees that indicator.
+    assert_eq!(first_selection["indicators"][0]["weight_milli_decibans"], 5000);
+    let show = ["inspection", "show", RULE_TARGET];
+    let shown = table_output(&port, &show).await;
+    assert!(shown.contains("ICS2") && shown.contains("assumptions"), "{shown}");
+    assert_eq!(port.run_as(TERMINAL, &show).await.ok_json()["indicators"], Value::Null);
+
     a_new_rule_reselects(&port).await;
 
     // Announce the container again, with goods that the rule does not match. Its random draw stays the same, and the

@@ -4,11 +4,12 @@ use std::collections::BTreeSet;
 
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::inspection::Inspection;
-use portcullis_domain::selection::{Channel, SelectionPolicy};
+use portcullis_domain::selection::{Channel, Indicator, SelectionPolicy};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::inspection::ExaminationResult;
 
 use crate::audience::Audience;
+use crate::detail::encode_detail;
 use crate::invalid::{self, InvalidField};
 use crate::vocabulary::{decode_modality, encode_modality};
 
@@ -43,6 +44,16 @@ pub(crate) fn encode_sensors(sensors: impl IntoIterator<Item = Modality>) -> Vec
 /// Encodes sensors in the given order.
 pub(crate) fn encode_sensor_list(sensors: &[Modality]) -> Vec<i32> {
     sensors.iter().map(|sensor| encode_modality(*sensor).into()).collect()
+}
+
+pub(crate) fn encode_indicator(indicator: &Indicator) -> pb::RiskIndicator {
+    pb::RiskIndicator {
+        reason: indicator.reason.to_string(),
+        reason_facts: Some(encode_detail(&indicator.reason)),
+        source: indicator.source.to_string(),
+        source_facts: Some(encode_detail(&indicator.source)),
+        weight_milli_decibans: indicator.weight,
+    }
 }
 
 pub(crate) fn encode_examination_result(inspection: &Inspection, audience: Audience) -> ExaminationResult {

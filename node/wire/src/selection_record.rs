@@ -8,7 +8,7 @@ use portcullis_domain::selection::{CERTAIN_PPM, Channel, DailyCounts, Draw, Grou
 use portcullis_proto::v1 as pb;
 use prost::bytes::Bytes;
 
-use crate::selection::{encode_channel, encode_sensor_list};
+use crate::selection::{encode_channel, encode_indicator, encode_sensor_list};
 
 /// Encodes a selection, with its grounds in order. The caller fills in each ground's `rule`, because a rule's note has
 /// to be read from the personal data store.
@@ -27,6 +27,7 @@ pub fn encode_selection(ledger: &Ledger, case: &Inspection, selection: &Selectio
             .map(|ground| encode_ground(ledger, case, ground))
             .collect(),
         risk_mdb: selection.risk,
+        indicators: selection.indicators.iter().map(encode_indicator).collect(),
         trader_visits: selection.history.visits,
         trader_examined: selection.history.examined,
         trader_found: selection.history.found,
@@ -142,6 +143,10 @@ fn describe(ledger: &Ledger, case: &Inspection, ground: &Ground) -> (&'static st
             "budget",
             "Its risk is among the highest, which get the scan budget.".to_owned(),
         ),
+        Ground::Tie => (
+            "tie",
+            "It was drawn among containers of equal risk, to fill the scan budget.".to_owned(),
+        ),
         Ground::Manifest => (
             "manifest",
             "The policy would not release it on its documents alone.".to_owned(),
@@ -187,6 +192,7 @@ fn encode_day(day: DailyCounts) -> pb::BudgetDay {
         budget: day.budget_ppm as f64 / f64::from(CERTAIN_PPM),
         random: day.random,
         risk: day.risk,
+        tied: day.tied,
         mandatory: day.mandatory,
         exceeded: day.is_over_budget(),
     }

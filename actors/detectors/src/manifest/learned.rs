@@ -212,7 +212,7 @@ mod tests {
         assert_eq!(result.ability, DetectionCapability::Degraded);
         assert_eq!(result.findings.last().unwrap().code, FindingCode::ModelUnreadable);
         assert!(result.weights.for_family(ThreatFamily::Narcotics) > 0);
-        assert_eq!(models.version(), "manifest-rules/2");
+        assert_eq!(models.version(), "manifest-rules/3");
     }
 
     #[test]
@@ -220,7 +220,7 @@ mod tests {
         let models = narcotics_models(5_000);
         let version = models.version();
         assert!(
-            version.starts_with("manifest-learned/2:") && version.len() <= 64,
+            version.starts_with("manifest-learned/3:") && version.len() <= 64,
             "{version}"
         );
         assert_eq!(version, narcotics_models(5_000).version());

@@ -7,10 +7,17 @@
 //! An unknown input is never scored as if it had a value, such as zero. An input is skipped, with a finding, if it is
 //! missing, outside the training data, or in a currency without an exchange rate. If a model has no inputs left, the
 //! rules apply.
+//!
+//! Published risk indicators ([`document_indicators`], [`TradeProfiles`]) are not evidence. They only rank containers for
+//! the scan budget.
 
 mod currency;
+mod indicators;
 mod inputs;
 mod learned;
+mod named_goods;
+mod party_names;
+mod profiles;
 mod rules;
 mod vague;
 
@@ -29,15 +36,18 @@ use self::inputs::InputFilter;
 use crate::interpretation::Interpretation;
 use crate::risk::RiskModel;
 
+pub use indicators::document_indicators;
 pub use inputs::declared_item;
 pub use learned::MODEL_WEIGHT_CAP;
+pub use party_names::names_trader;
+pub use profiles::{LoadSummary, TradeProfiles};
 pub use rules::{MatchedRule, RULE_WEIGHT_CAP, matching_rules};
 pub use vague::VagueGoods;
 
 /// Interpreter name and version when only rules are used.
-const RULES_VERSION: &str = "manifest-rules/2";
+const RULES_VERSION: &str = "manifest-rules/3";
 /// Interpreter name and version when trained models are used. A digest of the models is appended.
-const LEARNED_VERSION: &str = "manifest-learned/2";
+const LEARNED_VERSION: &str = "manifest-learned/3";
 
 /// The trained models that score manifests, at most one per threat family.
 #[derive(Debug, Clone)]

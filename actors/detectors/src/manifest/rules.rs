@@ -59,18 +59,6 @@ const HEADING_RULES: [(&str, ThreatFamily, i32, &str); 3] = [
     ),
 ];
 
-/// Phrases that do not identify any goods.
-const VAGUE_PHRASES: [&str; 8] = [
-    "general cargo",
-    "said to contain",
-    "freight all kinds",
-    "personal effects",
-    "consolidated",
-    "various",
-    "miscellaneous",
-    "samples",
-];
-
 /// Scores a manifest using only the rules.
 pub(super) fn score(manifest: &Manifest, equipment: &EquipmentId) -> Interpretation {
     let mut weights = Weights::ZERO;
@@ -136,7 +124,6 @@ pub fn matching_rules(manifest: &Manifest, equipment: &EquipmentId) -> Vec<Match
         undeclared,
         1_000,
     );
-    add_if(any_item(is_vague), "a vague goods description", undeclared, 1_500);
     add_if(
         any_item(|item| !item.commodity_code.is_empty() && has_invalid_code(item)),
         "a malformed commodity code",
@@ -157,8 +144,7 @@ pub fn matching_rules(manifest: &Manifest, equipment: &EquipmentId) -> Vec<Match
         2_000,
     );
     let complete = mass.is_some_and(|mass| mass > 0) && !any_item(has_invalid_code);
-    let is_consistent =
-        laden && !lacks_goods_items && complete && !malformed_id && !any_item(net_above_gross) && !any_item(is_vague);
+    let is_consistent = laden && !lacks_goods_items && complete && !malformed_id && !any_item(net_above_gross);
     add_if(
         is_consistent,
         "a complete and consistent declaration",
@@ -190,7 +176,7 @@ fn findings(manifest: &Manifest) -> Vec<Finding> {
     /// A manifest may have 999 items. Reporting the first few is enough.
     const MAX_FINDINGS_PER_CODE: usize = 10;
     let mut findings = Vec::new();
-    let mut report_items = |code, test: fn(&GoodsItem) -> bool, detail: fn() -> Detail| {
+    let mut report_items = |code, test: &dyn Fn(&GoodsItem) -> bool, detail: fn() -> Detail| {
         findings.extend(
             manifest
                 .goods
@@ -200,20 +186,24 @@ fn findings(manifest: &Manifest) -> Vec<Finding> {
                 .map(|item| Finding::typed(code, format!("goods item {}", item.sequence), detail())),
         );
     };
+    let has_total = manifest.declared_mass_g().is_some() || manifest.mass_bound_g().is_some();
     report_items(
         FindingCode::MassMissing,
-        |item| item.gross_mass_g.is_none() && item.net_mass_g.is_none(),
+        &|item| !has_total && item.gross_mass_g.is_none() && item.net_mass_g.is_none(),
         || detail!("goods-item-mass-missing"),
     );
+    // A further code of the same goods is an item without quantities, whose mass another item includes.
+    let has_quantity = |item: &GoodsItem| item.gross_mass_g.max(item.net_mass_g) > Some(0) || item.packages > Some(0);
+    let is_weightless = manifest.declared_mass_g() == Some(0);
     report_items(
         FindingCode::MassZero,
-        |item| item.gross_mass_g == Some(0) || item.net_mass_g == Some(0),
+        &|item| (item.gross_mass_g == Some(0) || item.net_mass_g == Some(0)) && (is_weightless || has_quantity(item)),
         || detail!("goods-item-mass-zero"),
     );
-    report_items(FindingCode::MassInconsistent, net_above_gross, || {
+    report_items(FindingCode::MassInconsistent, &net_above_gross, || {
         detail!("goods-item-net-above-gross")
     });
-    report_items(FindingCode::CommodityCodeOdd, has_invalid_code, || {
+    report_items(FindingCode::CommodityCodeOdd, &has_invalid_code, || {
         detail!("goods-item-code-malformed")
     });
     if !manifest.empty && manifest.goods.is_empty() {
@@ -230,17 +220,10 @@ fn net_above_gross(item: &GoodsItem) -> bool {
     matches!((item.net_mass_g, item.gross_mass_g), (Some(net), Some(gross)) if net > gross)
 }
 
-/// HS codes have 6 digits, and national codes have 8 to 12.
+/// HS headings have 4 digits, subheadings have 6, and national codes have 8 to 12.
 fn has_invalid_code(item: &GoodsItem) -> bool {
     let code = &item.commodity_code;
-    !matches!(code.len(), 6 | 8..=12) || !code.bytes().all(|byte| byte.is_ascii_digit())
-}
-
-fn is_vague(item: &GoodsItem) -> bool {
-    let description = item.description.to_lowercase();
-    // A valid commodity code makes up for a missing description.
-    let is_undescribed = description.trim().chars().count() < 3 && has_invalid_code(item);
-    is_undescribed || VAGUE_PHRASES.iter().any(|words| description.contains(words))
+    !matches!(code.len(), 4 | 6 | 8..=12) || !code.bytes().all(|byte| byte.is_ascii_digit())
 }
 
 #[cfg(test)]
@@ -339,18 +322,44 @@ mod tests {
     #[test]
     fn combined_rule_weight_is_capped() {
         let mut manifest = cocoa_manifest();
-        manifest.seals.clear();
-        manifest.empty = true;
-        manifest.goods[0] = GoodsItem {
-            net_mass_g: Some(2),
-            gross_mass_g: Some(1),
-            description: "various".into(),
-            commodity_code: "123".into(),
-            ..GoodsItem::default()
-        };
-        let malformed_id = EquipmentId::new("DM1234").unwrap();
-        let result = score(&manifest, &malformed_id);
-        assert_eq!(result.weights.for_family(ThreatFamily::Undeclared), RULE_WEIGHT_CAP);
-        assert!(matching_rules(&manifest, &malformed_id).len() >= 5);
+        let item = manifest.goods.remove(0);
+        manifest.goods.extend(["2844", "2845", "8401"].map(|code| GoodsItem {
+            commodity_code: code.into(),
+            ..item.clone()
+        }));
+        let result = score(&manifest, &equipment_id());
+        assert_eq!(result.weights.for_family(ThreatFamily::Nuclear), RULE_WEIGHT_CAP);
+    }
+
+    #[test]
+    fn a_heading_and_a_stock_phrase_add_no_risk() {
+        let mut manifest = cocoa_manifest();
+        manifest.goods[0].commodity_code = "0901".into();
+        manifest.goods[0].description = "SAID TO CONTAIN 300 BAGS GREEN COFFEE".into();
+        let result = score(&manifest, &equipment_id());
+        assert_eq!(
+            (result.weights.for_family(ThreatFamily::Undeclared), result.findings),
+            (-1_000, vec![])
+        );
+    }
+
+    #[test]
+    fn the_item_of_a_further_code_has_no_mass_of_zero() {
+        for (first_g, is_zero) in [(Some(9_000_000), false), (None, false), (Some(0), true)] {
+            let goods = [first_g, Some(0)]
+                .map(|gross_mass_g| GoodsItem {
+                    gross_mass_g,
+                    ..GoodsItem::default()
+                })
+                .into();
+            let found = findings(&Manifest {
+                goods,
+                ..Manifest::default()
+            });
+            assert_eq!(
+                found.iter().any(|finding| finding.code == FindingCode::MassZero),
+                is_zero
+            );
+        }
     }
 }

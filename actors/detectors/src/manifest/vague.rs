@@ -1,14 +1,15 @@
 //! Detects goods descriptions that are too vague to identify the goods.
 //!
-//! The check produces a finding for officers and targeting rules. It adds no weight, so a port's custom terms never
-//! change the evidence.
+//! The check produces a finding and a risk indicator. Neither is evidence, so a port's custom terms never change a
+//! recommendation.
 
 use std::collections::BTreeSet;
 
 use portcullis_domain::detail;
 use portcullis_domain::detail::Value;
 use portcullis_domain::finding::{Finding, FindingCode};
-use portcullis_domain::manifest::{GoodsItem, Manifest};
+use portcullis_domain::goods_text::GoodsText;
+use portcullis_domain::manifest::Manifest;
 
 /// Words that apply to any goods or to a whole industry.
 const GENERIC: &str = "accessory accessories adapter adaptor agricultural aid apparatus apparel appliance art article artwork \
@@ -23,7 +24,9 @@ const GENERIC: &str = "accessory accessories adapter adaptor agricultural aid ap
     personal pharma pharmaceutical powder present private produce product promotional provision raw repair replacement retail \
     return returned sample sanitary scrap shipment solid souvenir spare sport sporting stock stuff substance sundry supply \
     technical test textile thing tool unknown unspecified various vehicle ware waste xmas \
-    diverses ersatzteile geschenk muster sammelgut teile waren divers marchandise pièce cadeau mercancía mercancia repuesto varios";
+    diverses ersatzteile geschenk muster sammelgut teile waren divers marchandise cadeau mercancia repuesto varios \
+    carga detachee diversa diverso echantillon effet efecto geral mercaderia mercadoria muestra amostra peca personales \
+    personnel pieza rechange generale varia";
 
 /// Phrases that are vague even though they may contain a specific word.
 const PHRASES: &str = "all kinds, car parts, car accessories, truck parts, motor parts, engine parts, fresh fruit, fruit products, \
@@ -54,33 +57,40 @@ const MAX_LISTED_ITEMS: usize = 10;
 pub struct VagueGoods {
     terms: BTreeSet<Vec<String>>,
     max_term_words: usize,
+    generic: BTreeSet<String>,
     packaging: BTreeSet<String>,
     materials: BTreeSet<String>,
+}
+
+/// The result of checking a manifest's descriptions.
+#[derive(Default)]
+pub(super) struct Vagueness {
+    /// The indices of the vague items.
+    pub(super) vague: Vec<usize>,
+    pub(super) has_precise_item: bool,
 }
 
 impl VagueGoods {
     /// Combines the built-in terms with a port's own. Matching ignores case, punctuation, numbers and English plurals.
     pub fn new(extra_terms: &[String]) -> Self {
         let single_words = [GENERIC, FILLER, PACKAGING, MATERIALS].map(str::split_whitespace);
-        let all = single_words.into_iter().flatten().chain(PHRASES.split(','));
-        let terms: BTreeSet<_> = all
-            .chain(extra_terms.iter().map(String::as_str))
-            .map(normalised_words)
-            .collect();
+        let single_words = single_words.into_iter().flatten().map(|word| vec![singular(word)]);
+        let phrases = PHRASES.split(',').chain(extra_terms.iter().map(String::as_str));
+        let terms: BTreeSet<_> = single_words.chain(phrases.map(normalised_words)).collect();
+        let word_set = |list: &str| list.split_whitespace().map(singular).collect();
         Self {
             max_term_words: terms.iter().map(Vec::len).max().unwrap_or(0),
             terms,
-            packaging: normalised_words(PACKAGING).into_iter().collect(),
-            materials: normalised_words(MATERIALS).into_iter().collect(),
+            generic: word_set(GENERIC),
+            packaging: word_set(PACKAGING),
+            materials: word_set(MATERIALS),
         }
     }
 
     /// Returns at most one `GOODS_VAGUE` finding, which lists the vague items by position and never quotes a
     /// description.
     pub fn findings(&self, manifest: &Manifest) -> Vec<Finding> {
-        let items = (1_usize..).zip(&manifest.goods);
-        let vague = items.filter(|(_, item)| !manifest.empty && self.is_vague_item(item));
-        let vague = Vec::from_iter(vague.map(|(position, _)| position));
+        let vague = Vec::from_iter(self.classify(manifest).vague.iter().map(|index| index + 1));
         let item_list = match vague.as_slice() {
             [] => return Vec::new(),
             [one] => detail!("goods-vague-item", item = one),
@@ -95,40 +105,57 @@ impl VagueGoods {
         vec![Finding::typed(FindingCode::GoodsVague, "goods.description", detail)]
     }
 
-    /// An empty description is acceptable if the item has a code, because some sources send only codes.
-    fn is_vague_item(&self, item: &GoodsItem) -> bool {
-        match item.description.trim() {
-            "" => item.commodity_code.is_empty() && item.dangerous_goods.is_none(),
-            description => self.is_vague(description),
+    pub(super) fn classify(&self, manifest: &Manifest) -> Vagueness {
+        let goods = manifest.goods.iter().filter(|_| !manifest.empty);
+        let items = Vec::from_iter(goods.map(|item| (item, normalised_words(&item.description))));
+        let bill_of = |index: usize| manifest.routing.details.goods_bills.get(index);
+        let described_bills = BTreeSet::from_iter(
+            (0..items.len())
+                .filter(|index| !items[*index].1.is_empty())
+                .map(bill_of),
+        );
+        let mut result = Vagueness::default();
+        for (index, (item, words)) in items.iter().enumerate() {
+            // Carriers continue a bill's description on further lines, some of which hold only stock phrases.
+            if words.is_empty() && !item.description.trim().is_empty() && described_bills.contains(&bill_of(index)) {
+                continue;
+            }
+            // Some sources send only codes.
+            let is_code_only = words.is_empty() && (!item.commodity_code.is_empty() || item.dangerous_goods.is_some());
+            match is_code_only || self.identifies_goods(words) {
+                true => result.has_precise_item = true,
+                false => result.vague.push(index),
+            }
         }
+        result
     }
 
-    fn is_vague(&self, description: &str) -> bool {
-        let words = normalised_words(description);
+    fn identifies_goods(&self, words: &[String]) -> bool {
         // `steel drums` identifies goods, but `steel parts in drums` and `general cargo on wooden pallets` do not.
-        if let [.., material, packaging] = words.as_slice()
-            && self.materials.contains(material)
-            && self.packaging.contains(packaging)
-            && !words.iter().any(|word| ["in", "on"].contains(&word.as_str()))
-        {
-            return false;
-        }
-        // The description is vague if every word is part of a listed term. Terms may span several words and may
-        // overlap.
+        let is_packaging = matches!(words, [.., material, packaging] if self.materials.contains(material) && self.packaging.contains(packaging));
+        (is_packaging && !words.iter().any(|word| self.generic.contains(word)))
+            || self.specific_words(words).next().is_some()
+    }
+
+    /// Returns the words that are part of no listed term. Terms may span several words and may overlap.
+    pub(super) fn specific_words<'a>(&'a self, words: &'a [String]) -> impl Iterator<Item = &'a String> {
         let mut covered_until = 0;
-        (0..words.len()).all(|start| {
+        words.iter().enumerate().filter_map(move |(start, word)| {
             let mut ends = (start + 1..=words.len().min(start + self.max_term_words)).rev();
             let end = ends.find(|end| self.terms.contains(&words[start..*end]));
             covered_until = covered_until.max(end.unwrap_or(0));
-            start < covered_until
+            (start >= covered_until).then_some(word)
         })
     }
 }
 
-/// Splits `text` into lower-case singular words, dropping numbers and single ASCII letters.
-fn normalised_words(text: &str) -> Vec<String> {
-    let all = text.split(|ch: char| !ch.is_alphabetic());
-    let singular = |word: String| match (
+/// Returns the words of a description that name its goods, in the singular.
+pub(super) fn normalised_words(description: &str) -> Vec<String> {
+    GoodsText::read(description).words().map(singular).collect()
+}
+
+pub(super) fn singular(word: &str) -> String {
+    match (
         word.strip_suffix("ies"),
         word.strip_suffix("xes"),
         word.strip_suffix('s'),
@@ -136,18 +163,22 @@ fn normalised_words(text: &str) -> Vec<String> {
         (Some(stem), ..) if stem.len() > 1 => format!("{stem}y"),
         (_, Some(stem), _) => format!("{stem}x"),
         (.., Some(stem)) if stem.len() > 2 && !stem.ends_with('s') => stem.to_owned(),
-        _ => word,
-    };
-    all.filter(|word| word.len() > 1)
-        .map(str::to_lowercase)
-        .map(singular)
-        .collect()
+        _ => word.to_owned(),
+    }
 }
 
 #[cfg(test)]
 mod tests {
+    use portcullis_domain::manifest::GoodsItem;
+
     use super::*;
     use crate::test_data;
+
+    impl VagueGoods {
+        fn is_vague(&self, description: &str) -> bool {
+            !self.identifies_goods(&normalised_words(description))
+        }
+    }
 
     #[test]
     fn a_description_is_vague_unless_something_specific_remains() {
@@ -162,8 +193,18 @@ mod tests {
             "machinery on wooden pallets",
             "as per attached invoice 4711",
             "---",
+            "FAK",
+            "PIÈCES DÉTACHÉES",
         ] {
-            assert!(checker.is_vague(vague), "{vague}");
+            for phrase in [
+                "",
+                " FREIGHT PREPAID",
+                " SHIPPER'S LOAD AND COUNT",
+                " PO NO. AB4711",
+                " NO WOOD PACKING MATERIAL",
+            ] {
+                assert!(checker.is_vague(&format!("{vague}{phrase}")), "{vague}{phrase}");
+            }
         }
         for precise in [
             "said to contain 300 bags of green coffee",

@@ -6,6 +6,7 @@ mod declarations;
 mod faults;
 mod hostile_documents;
 mod hostile_readings;
+mod indicators;
 mod spectra;
 mod spectra_rates;
 mod support;

@@ -150,7 +150,14 @@ pub fn headline(case: &Inspection, explanation: Option<&Explanation>, audience: 
     } else {
         case.checks_not_made()
     };
-    let cause = cause.filter(|item| not_made.is_empty() || item.opaque_percent.is_some() || !item.nuclides.is_empty());
+    // "No risk indicators" would also contradict the indicators that customs sees beside it.
+    let selection = case
+        .targeting
+        .selection
+        .as_ref()
+        .filter(|_| audience == HeadlineAudience::Customs);
+    let keeps_cause = not_made.is_empty() && (flagged || selection.is_none_or(|item| item.indicators.is_empty()));
+    let cause = cause.filter(|item| keeps_cause || item.opaque_percent.is_some() || !item.nuclides.is_empty());
     // Readers outside customs must not learn which device is out of order.
     not_made.retain(|_| audience == HeadlineAudience::Customs);
     let circumstance = main_circumstance(case, audience, flagged);
@@ -357,7 +364,7 @@ fn ground_kinds(case: &Inspection) -> Vec<&'static str> {
     let mut kinds = Vec::new();
     for ground in case.targeting.selection.iter().flat_map(|selection| &selection.grounds) {
         let kind = match ground {
-            Ground::Everything | Ground::Budget | Ground::NotChecked(_) => continue,
+            Ground::Everything | Ground::Budget | Ground::Tie | Ground::NotChecked(_) => continue,
             Ground::Rule(_) => "rule",
             Ground::RuleUnknown(_) => "rule_unknown",
             Ground::List(hit) if case.targeting.dismissed.contains(&hit.record) => "list_dismissed",

@@ -22,7 +22,7 @@ use crate::log::transitions::LogPosition;
 use crate::screening::comparison::Baseline;
 use crate::screening::inspection::{Inspection, Ruling};
 use crate::screening::scans::FIRST_SCAN_PASS;
-use crate::screening::selection::{ListHit, Selection};
+use crate::screening::selection::{CERTAIN_PPM, Ground, ListHit, Selection};
 use crate::screening::visit::StopTarget;
 use crate::sensing::evidence::Modality;
 use crate::sensing::lane::Lane;
@@ -32,6 +32,14 @@ impl Ledger {
     /// Returns whether a case is seized without an authorized removal, so that its exit would raise an alarm.
     pub fn awaits_removal_order(&self, case: &Inspection) -> bool {
         self.is_rule_active(Rule::RemovalsAreAuthorized) && self.awaits_removal_order_ungated(case)
+    }
+
+    /// Returns the ground of a scan that the budget granted with this probability.
+    pub(super) fn budget_ground(&self, probability_ppm: u32) -> Ground {
+        match self.is_rule_active(Rule::IndicatorsRankCargo) && probability_ppm < CERTAIN_PPM {
+            true => Ground::Tie,
+            false => Ground::Budget,
+        }
     }
 
     pub(super) fn is_undeclared_export(&self, case: &Inspection) -> bool {

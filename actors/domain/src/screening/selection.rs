@@ -2,14 +2,17 @@
 
 mod budget;
 pub mod draw;
+mod indicator;
 mod state;
 
 pub use self::budget::{Budget, DailyCounts, RISK_WINDOW_LEN};
 pub use self::draw::Draw;
+pub use self::indicator::Indicator;
+pub(crate) use self::indicator::risk_with_indicators;
 pub use self::state::Targeting;
 pub use crate::screening::policy::{CERTAIN_PPM, SelectionPolicy, TraderHistory};
 
-use crate::base::codec::canonical;
+use crate::base::codec::{Canonical, CodecError, Reader, canonical, put_tagged, take_tagged};
 use crate::base::id::{Digest, EntryNo, InspectionNo, ListName, Principal, RuleNo, Timestamp};
 use crate::screening::policy::Policy;
 use crate::sensing::evidence::{Modality, Weights};
@@ -17,6 +20,8 @@ use crate::sensing::evidence::{Modality, Weights};
 /// The maximum number of watch-list hits recorded per inspection. Further hits are dropped, since the first already
 /// triggers a review.
 pub const HITS_MAX: usize = 64;
+/// Marks the optional indicators. They precede a flag or an `Option`, which starts with 0 or 1.
+const INDICATORS_TAG: u8 = 0x80;
 
 /// A container's strictest control. Variants are ordered by increasing strictness.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -145,12 +150,15 @@ pub enum Ground {
     /// The watch list of this partner agency could not be queried. This ground requires no control. It is the only
     /// ground that can be removed, which happens when the query succeeds.
     NotChecked(ListName),
+    /// The scan budget covers only some containers of this risk, and the draw picked this one. It is not part of the
+    /// random sample, because its chance depended on its risk. Before cluster version 7, this was [`Self::Budget`].
+    Tie,
 }
 
 canonical!(enum Ground {
     1 => Everything, 2 => Rule(rule), 3 => RuleUnknown(rule), 4 => List(hit), 5 => Unscreened, 6 => Hold,
     7 => Random(channel), 8 => Risk(channel), 9 => Budget, 10 => Manifest, 11 => Referral(channel), 12 => Carried(inspection),
-    13 => NotChecked(partner)
+    13 => NotChecked(partner), 14 => Tie
 });
 
 /// How a scan or an examination counts against the budget.
@@ -158,7 +166,7 @@ canonical!(enum Ground {
 pub enum BudgetCategory {
     /// Drawn at random: part of the budget.
     Random,
-    /// Among the highest risks: the rest of the budget.
+    /// Among the highest risks, or drawn among equal ones: the rest of the budget.
     Risk,
     /// Required regardless of the budget, and not counted against it.
     Mandatory,
@@ -174,7 +182,10 @@ pub struct Selection {
     /// The reasons, oldest first.
     pub grounds: Vec<Ground>,
     /// The risk, in milli-decibans above the base rate: see [`manifest_risk`] and [`SelectionPolicy::history_weight`].
+    /// It includes the indicators.
     pub risk: i32,
+    /// The published indicators that applied when the container was last ranked.
+    pub indicators: Vec<Indicator>,
     /// The trader's history that is part of the risk.
     pub history: TraderHistory,
     /// The random draw; `None` if the policy scans every container.
@@ -187,7 +198,35 @@ pub struct Selection {
     pub policy: Digest,
 }
 
-canonical!(struct Selection { controls, passive, grounds, risk, history, draw, scan_ppm, examine_ppm, policy });
+impl Canonical for Selection {
+    fn put(&self, out: &mut Vec<u8>) {
+        put_tagged(INDICATORS_TAG, &self.indicators, out);
+        self.controls.put(out);
+        self.passive.put(out);
+        self.grounds.put(out);
+        self.risk.put(out);
+        self.history.put(out);
+        self.draw.put(out);
+        self.scan_ppm.put(out);
+        self.examine_ppm.put(out);
+        self.policy.put(out);
+    }
+
+    fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
+        Ok(Self {
+            indicators: take_tagged(INDICATORS_TAG, "indicators", from)?,
+            controls: Canonical::take(from)?,
+            passive: Canonical::take(from)?,
+            grounds: Canonical::take(from)?,
+            risk: Canonical::take(from)?,
+            history: Canonical::take(from)?,
+            draw: Canonical::take(from)?,
+            scan_ppm: Canonical::take(from)?,
+            examine_ppm: Canonical::take(from)?,
+            policy: Canonical::take(from)?,
+        })
+    }
+}
 
 impl Selection {
     /// Returns the channel of the strictest control.
@@ -213,7 +252,7 @@ impl Selection {
     pub fn budget_category(&self) -> Option<BudgetCategory> {
         if self.drawn_channel().is_some() {
             Some(BudgetCategory::Random)
-        } else if self.grounds.contains(&Ground::Budget) {
+        } else if self.grounds.contains(&Ground::Budget) || self.grounds.contains(&Ground::Tie) {
             Some(BudgetCategory::Risk)
         } else {
             (self.channel() >= Channel::Scan).then_some(BudgetCategory::Mandatory)
@@ -249,6 +288,7 @@ impl Selection {
         SelectionInputs {
             proof: self.draw.as_ref().map(|draw| draw.proof),
             history: self.history,
+            indicators: self.indicators.clone(),
             hits: self.hits().cloned().collect(),
             unscreened: self.grounds.contains(&Ground::Unscreened),
             unchecked: self.unchecked_partners().cloned().collect(),
@@ -270,9 +310,31 @@ pub struct SelectionInputs {
     pub unscreened: bool,
     /// The partners that could not be queried. All others have responded.
     pub unchecked: Vec<ListName>,
+    /// The published indicators that apply. Needs cluster version 7.
+    pub indicators: Vec<Indicator>,
 }
 
-canonical!(struct SelectionInputs { proof, history, hits, unscreened, unchecked });
+impl Canonical for SelectionInputs {
+    fn put(&self, out: &mut Vec<u8>) {
+        put_tagged(INDICATORS_TAG, &self.indicators, out);
+        self.proof.put(out);
+        self.history.put(out);
+        self.hits.put(out);
+        self.unscreened.put(out);
+        self.unchecked.put(out);
+    }
+
+    fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
+        Ok(Self {
+            indicators: take_tagged(INDICATORS_TAG, "indicators", from)?,
+            proof: Canonical::take(from)?,
+            history: Canonical::take(from)?,
+            hits: Canonical::take(from)?,
+            unscreened: Canonical::take(from)?,
+            unchecked: Canonical::take(from)?,
+        })
+    }
+}
 
 /// An officer's order that a container must not leave. It belongs to the container number, so it stays in force if the
 /// announcement is withdrawn.

@@ -134,7 +134,8 @@ fn scan_budget_favours_high_risk_and_excludes_mandatory_scans(version: Version) 
         let selection = port.case(&container).targeting.selection.clone().unwrap();
         assert!(selection.scan_ppm >= 20_000 && selection.examine_ppm == 10_000);
         assert!(country != "EC" || (selection.controls.scan && selection.scan_ppm == CERTAIN_PPM));
-        *budget_scans_by_country.entry(country).or_default() += u32::from(selection.grounds.contains(&Ground::Budget));
+        *budget_scans_by_country.entry(country).or_default() +=
+            u32::from(selection.grounds.contains(&Ground::Budget) || selection.grounds.contains(&Ground::Tie));
     }
     assert!(
         budget_scans_by_country["CO"] > 10 * budget_scans_by_country["DE"],
@@ -144,6 +145,34 @@ fn scan_budget_favours_high_risk_and_excludes_mandatory_scans(version: Version) 
     assert!((45..=55).contains(&(today.random + today.risk)), "{today:?}");
     assert!(today.containers == 500 && today.is_over_budget(), "{today:?}");
     assert_eq!(port.ledger.rules().next().unwrap().1.hits, 100);
+}
+
+#[apply(from_v3!)]
+fn indicators_need_version_7_and_rederive_from_the_log(version: Version) {
+    let mut port = Port::without_budget(version);
+    port.announce_only(CONTAINER, "CO");
+    port.profile(CONTAINER);
+    let mut inputs = SelectionInputs::default();
+    inputs.indicators.push(portcullis_domain::selection::Indicator {
+        reason: portcullis_domain::detail!("indicator-trader-new"),
+        source: portcullis_domain::detail!("indicator-source-practice"),
+        weight: 1500,
+    });
+    let case = port.case(CONTAINER);
+    let command = ClusterCommand::Select {
+        inspection: case.no,
+        expect: case.version,
+        inputs: inputs.clone(),
+    };
+    assert_eq!(
+        portcullis_domain::command::CommandBody::Cluster(command).required_version(),
+        Version::V7
+    );
+    if version >= Version::V7 {
+        assert_eq!(port.select(CONTAINER, inputs), Stage::Released);
+        assert_eq!(port.case(CONTAINER).targeting.selection.as_ref().unwrap().risk, 7500);
+    }
+    port.assert_consistent();
 }
 
 #[apply(from_v3!)]

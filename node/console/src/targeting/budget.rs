@@ -35,7 +35,8 @@ fn usage(status: &pb::GetSelectionStatusResponse) -> Markup {
             tbody {
                 (row(say!("budget-containers"), |day| format_number(day.containers)))
                 (row(say!("budget-allowed"), |day| format_one_decimal(day.budget)))
-                (row(say!("budget-risk"), |day| format_number(day.risk)))
+                (row(say!("budget-risk"), |day| format_number(day.risk.saturating_sub(day.tied))))
+                (row(say!("budget-tied"), |day| format_number(day.tied)))
                 (row(say!("budget-random"), |day| format_number(day.random)))
                 (row(say!("budget-mandatory"), |day| format_number(day.mandatory)))
             }

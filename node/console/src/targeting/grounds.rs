@@ -6,7 +6,8 @@ use portcullis_proto::v1 as pb;
 use super::client;
 use crate::api_client::ApiClient;
 use crate::controls::READ_AFTER_WRITE;
-use crate::formatting::person_name;
+use crate::detail::translate;
+use crate::formatting::{format_one_decimal, person_name};
 use crate::frame::{Frame, status_message};
 use crate::language::say;
 
@@ -42,6 +43,21 @@ fn list(response: &pb::GetSelectionResponse) -> Markup {
                 @for ground in grounds { li { (render_ground(ground)) } }
             }
         }
+        @if let Some(selection) = response.selection.as_ref().filter(|selection| !selection.indicators.is_empty()) {
+            ul.grounds #indicators { @for indicator in &selection.indicators { li { (render_indicator(indicator)) } } }
+            p.s.m { (say!("indicators-assumed")) }
+        }
+    }
+}
+
+fn render_indicator(indicator: &pb::RiskIndicator) -> Markup {
+    let localised =
+        |facts: Option<&pb::Detail>, english: &str| facts.and_then(translate).unwrap_or_else(|| english.to_owned());
+    let source = localised(indicator.source_facts.as_ref(), &indicator.source);
+    let points = format_one_decimal(f64::from(indicator.weight_milli_decibans) / 1000.0);
+    html! {
+        (localised(indicator.reason_facts.as_ref(), &indicator.reason)) " "
+        span.m { (say!("indicator-weight", points = points, source = source)) }
     }
 }
 
@@ -57,6 +73,7 @@ fn render_ground(ground: &pb::SelectionGround) -> Markup {
         ("hold", _) => say!("ground-earlier-hold"),
         ("random", _) => say!("ground-random"),
         ("risk" | "budget" | "manifest", _) => say!("ground-risk"),
+        ("tie", _) => say!("ground-tie"),
         ("referral", _) => say!("ground-referral"),
         _ => return html! { span lang="en" { (ground.text) } },
     };
@@ -72,6 +89,25 @@ fn render_ground(ground: &pb::SelectionGround) -> Markup {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_unselected_container_shows_its_indicators_as_assumptions() {
+        let mut response = pb::GetSelectionResponse::default();
+        response
+            .selection
+            .get_or_insert_default()
+            .indicators
+            .push(pb::RiskIndicator {
+                reason: "Vague.".to_owned(),
+                source: "ICS2".to_owned(),
+                weight_milli_decibans: 5000,
+                ..Default::default()
+            });
+        let rendered = list(&response).into_string();
+        for part in ["Vague.", "ICS2", "5.0", "assumptions"] {
+            assert!(rendered.contains(part), "{rendered}");
+        }
+    }
 
     #[test]
     fn hides_scan_everything_ground_and_escapes_instructions() {

@@ -143,6 +143,17 @@ impl PersonalData {
         Ok(redact_names(&self.names_to_redact(case).await?, text))
     }
 
+    /// Returns up to `max` of the inspections that [`Self::trader_history`] has counted, newest first.
+    pub(crate) async fn earlier_visits(
+        &self,
+        party: Digest,
+        before: InspectionNo,
+        max: usize,
+    ) -> Result<Vec<InspectionNo>, Status> {
+        self.read(move |store: &mut Store| store.earlier_visits(party, before, max))
+            .await
+    }
+
     /// Returns the earlier visits of the trader identified by `party`. Fails while this node lags or lacks the party's
     /// record.
     pub(crate) async fn trader_history(&self, party: Digest) -> Result<TraderHistory, Status> {

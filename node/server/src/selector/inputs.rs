@@ -18,10 +18,10 @@ use super::ListState;
 use super::hits::{self, DeclaredValue, Field, HitRecord};
 use super::lists::IndexedList;
 use super::store_calls::{StoreProblems, with_short_timeout};
-use crate::personal::{HitStatus, Lookup, PersonalData};
+use crate::personal::{HitStatus, Lookup, NamedParty, PersonalData};
 
 /// One inspection's selection inputs, and any problems reading them.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub(super) struct GatheredInputs {
     /// The caller still has to set `proof` (of the random draw) and `unscreened`.
     pub(super) inputs: SelectionInputs,
@@ -30,6 +30,8 @@ pub(super) struct GatheredInputs {
     pub(super) lacks_history: bool,
     /// A name cannot be screened because it was erased, which no retry will change.
     pub(super) has_erased_name: bool,
+    /// The parties of the declarations. Empty unless the trader's history was requested.
+    pub(super) declared_parties: Vec<NamedParty>,
 }
 
 /// Screens an inspection against `lists`, and reads its trader's history if `with_history` is set.
@@ -49,19 +51,13 @@ pub(super) async fn gather(
             .iter()
             .flat_map(|manifest| &manifest.parties);
         let declared_parties = Vec::from_iter(declared_parties.map(|party| party.identity.sealed()));
-        let parties = Vec::from_iter(
+        gathered.declared_parties = Vec::from_iter(
             parties
                 .iter()
-                .filter(|party| declared_parties.contains(&Personal::Sealed(party.id))),
+                .filter(|party| declared_parties.contains(&Personal::Sealed(party.id)))
+                .cloned(),
         );
-        let importer = parties.iter().find(|party| party.role == PartyRole::Importer);
-        // Version 3 has no consignee role and maps it to `Importer`, so this matches both roles.
-        let is_receiver = |role: PartyRole| role.for_version(Version::V3) == PartyRole::Importer;
-        let consignee = parties.iter().find(|party| is_receiver(party.role));
-        // A carrier's history is unrelated to the goods, and `Other` holds remarks rather than a trader.
-        let is_trader = |role| !matches!(role, PartyRole::Carrier | PartyRole::Other);
-        let other = parties.iter().find(|party| is_trader(party.role));
-        if let Some(trader) = importer.or(consignee).or(other) {
+        if let Some(trader) = main_trader(&gathered.declared_parties) {
             let mut history_problems = StoreProblems::default();
             let history = history_problems.track(personal.trader_history(trader.id)).await;
             problems.slow |= history_problems.slow || history_problems.failed && personal.is_lagging().await;
@@ -98,6 +94,18 @@ pub(super) async fn gather(
     problems.failed |= gathered.has_erased_name;
     gathered.problems = problems;
     gathered
+}
+
+/// Returns the party whose history counts.
+pub(super) fn main_trader(parties: &[NamedParty]) -> Option<&NamedParty> {
+    let importer = parties.iter().find(|party| party.role == PartyRole::Importer);
+    // Version 3 has no consignee role and maps it to `Importer`, so this matches both roles.
+    let is_receiver = |role: PartyRole| role.for_version(Version::V3) == PartyRole::Importer;
+    let consignee = parties.iter().find(|party| is_receiver(party.role));
+    // A carrier's history is unrelated to the goods, and `Other` holds remarks rather than a trader.
+    let is_trader = |role| !matches!(role, PartyRole::Carrier | PartyRole::Other);
+    let other = parties.iter().find(|party| is_trader(party.role));
+    importer.or(consignee).or(other)
 }
 
 /// Returns the distinct identifiers, vessels and goods descriptions in an inspection's documents.

@@ -1,12 +1,13 @@
 //! Selection decides which checks each container gets. This module computes the inputs that the ledger cannot compute
-//! itself: the proof of the random draw, watch-list hits and the trader's history. The leader proposes these inputs,
-//! and the ledger makes the selection.
+//! itself: the proof of the random draw, watch-list hits, risk indicators and the trader's history. The leader proposes
+//! these inputs, and the ledger makes the selection.
 
 mod alarms;
 mod departures;
 mod draw_key;
 mod held_bills;
 mod hits;
+mod indicators;
 mod inputs;
 mod lists;
 mod partners;
@@ -16,6 +17,7 @@ mod store_calls;
 mod worker;
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use portcullis_consensus::Consensus;
 use portcullis_domain::command::{ClusterCommand, CommandBody};
@@ -31,6 +33,7 @@ use crate::actor_ports::command_without_timestamp;
 use crate::clock::PortTime;
 use crate::heartbeat::Heartbeats;
 use crate::personal::PersonalData;
+use crate::search::SearchIndex;
 use crate::tasks::{supervise, while_leader};
 
 /// The parts of a node that the selector uses.
@@ -42,6 +45,7 @@ struct Selector {
     port_time: PortTime,
     lists: WatchListIndexes,
     partners: partners::Partners,
+    indicators: Arc<indicators::IndicatorScorer>,
 }
 
 /// Starts the selector, and the task that keeps this node's watch lists indexed.
@@ -51,6 +55,7 @@ pub(crate) fn start(
     heartbeats: &Heartbeats,
     port_time: &PortTime,
     config: &portcullis_config::NodeConfig,
+    index: Option<SearchIndex>,
     stop: &CancellationToken,
 ) -> WatchListIndexes {
     let lists = WatchListIndexes::default();
@@ -70,6 +75,7 @@ pub(crate) fn start(
         port_time: port_time.clone(),
         lists: lists.clone(),
         partners: partners::Partners::new(consensus, &lists, config),
+        indicators: Arc::new(indicators::IndicatorScorer::new(&config.goods.vague_terms, index)),
     };
     supervise!(heartbeats.tasks(), "selector", stop, [selector], async move {
         let consensus = &selector.consensus;
@@ -82,7 +88,7 @@ pub(crate) fn start(
 }
 
 impl Selector {
-    /// Runs for one leader term. No state carries over, so a new leader checks every open inspection.
+    /// Runs for one leader term. A new leader checks every open inspection.
     async fn run_as_leader(&self, term_stop: CancellationToken) {
         let (key_sender, key) = watch::channel(None);
         let (delayed_sender, delayed) = watch::channel(BTreeSet::new());
@@ -93,10 +99,11 @@ impl Selector {
             Box::pin(alarms::watch_progress(self, delayed)),
             Box::pin(self.partners.run_as_leader(self)),
         );
-        let work = futures::future::join3(
+        let work = futures::future::join4(
             work,
             Box::pin(departures::watch(self)),
             Box::pin(held_bills::watch(self)),
+            Box::pin(self.indicators.load_profiles(&self.consensus)),
         );
         term_stop.run_until_cancelled(work).await;
     }

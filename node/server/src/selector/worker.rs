@@ -21,6 +21,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, MissedTickBehavior};
 
 use super::draw_key::LoadedKey;
+use super::indicators::ranking_policy;
 use super::inputs::{GatheredInputs, gather};
 use super::queue::{Class, Queue};
 use super::{ListState, Selector, held_bills};
@@ -243,9 +244,16 @@ impl Worker<'_> {
                 continue;
             }
             let (selector, personal) = (self.selector, &self.selector.personal);
+            let ranking_policy = ranking_policy(ledger).filter(|_| awaiting);
             self.gathering.push(Box::pin(async move {
                 if !lists.is_empty() || needs_history {
                     job.gathered = gather(personal, &job.case, &lists, needs_history).await;
+                }
+                if let Some(policy) = ranking_policy {
+                    selector
+                        .indicators
+                        .score(personal, &job.case, &policy, &mut job.gathered)
+                        .await;
                 }
                 // Recording a held bill changes the inspection, so this job is discarded and repeated. The selection is
                 // therefore committed after the hold.

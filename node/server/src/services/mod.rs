@@ -66,6 +66,8 @@ use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 
 use self::component::Component;
+#[doc(hidden)]
+pub use self::documents::offline::document_commands;
 pub use self::readings::AS_STORED_HEADER;
 pub(crate) use self::readings::ReadingExpander;
 use self::request::{
@@ -180,12 +182,14 @@ impl GrpcServices {
             &deps.heartbeats,
             &deps.stop,
         );
+        let index = SearchIndex::new(&deps.config.node.data_dir, deps.heartbeats.store_health().clone());
         let watch_lists = crate::selector::start(
             &deps.consensus,
             &personal,
             &deps.heartbeats,
             &deps.port_time,
             &deps.config,
+            deps.disk.is_real().then(|| index.clone()),
             &deps.stop,
         );
         let lists = watch_lists.clone();
@@ -220,7 +224,6 @@ impl GrpcServices {
             stop,
             ..
         } = &*shared;
-        let index = SearchIndex::new(&config.node.data_dir, heartbeats.store_health().clone());
         if deps.disk.is_real() {
             supervise!(
                 heartbeats.tasks(),

@@ -14,7 +14,7 @@ use crate::layout::Layout;
 
 const MAX_GOODS_SHOWN: usize = 3;
 
-pub(in crate::cli) fn render_case(case: &v1::Inspection, layout: Layout) -> String {
+pub(in crate::cli) fn render_case(case: &v1::Inspection, indicators: &[v1::RiskIndicator], layout: Layout) -> String {
     let state = [
         ("stage", words::inspection_status(case)),
         (
@@ -34,6 +34,7 @@ pub(in crate::cli) fn render_case(case: &v1::Inspection, layout: Layout) -> Stri
         format!("{} (insp-{})\n", sanitize_text(&case.equipment_id), case.number),
         render_verdict(case, &state, layout),
         layout.section("Open before release", |layout| gate::render(&case.release_gate, layout)),
+        crate::cli::selection::show::render_indicators(indicators, layout),
         crate::cli::air::render_section(case, layout),
         layout.section("Scans", |layout| scans::render(case, &[], layout)),
         layout.section("Image review", |layout| {

@@ -83,6 +83,7 @@ fn render_selection(response: &v1::GetSelectionResponse, verified: bool, layout:
     let mut text = layout.key_values(&facts) + "\n";
     if let Some(selection) = &response.selection {
         text += &layout.section("Grounds", |layout| layout.bullets(&selection_reasons(selection)));
+        text += &render_indicators(&selection.indicators, layout);
     }
     if let Some(hold) = &response.hold {
         let placed = format!(
@@ -110,6 +111,25 @@ fn render_selection(response: &v1::GetSelectionResponse, verified: bool, layout:
         });
     }
     text
+}
+
+/// Renders the section on indicators, which is empty if there are none.
+pub(in crate::cli) fn render_indicators(indicators: &[v1::RiskIndicator], layout: Layout) -> String {
+    const NOTE: &str =
+        "Indicators only rank containers for a scan. Their weights are assumptions: no outcomes have trained them.";
+    if indicators.is_empty() {
+        return String::new();
+    }
+    let lines = Vec::from_iter(indicators.iter().map(|indicator| {
+        let points = f64::from(indicator.weight_milli_decibans) / 1000.0;
+        format!(
+            "{} {points:+.1} points. Source: {}.",
+            indicator.reason, indicator.source
+        )
+    }));
+    layout.section("Risk indicators", |layout| {
+        format!("{}\n{}", layout.bullets(&lines), layout.paragraph(NOTE))
+    })
 }
 
 fn selection_facts(selection: &v1::SelectionRecord) -> Vec<(&'static str, String)> {

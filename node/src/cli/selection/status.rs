@@ -67,16 +67,23 @@ fn render_status(status: &v1::GetSelectionStatusResponse, layout: Layout) -> Str
             day.mandatory, day.budget
         )));
     }
+    for (name, day) in days.iter().filter(|(_, day)| day.tied > day.risk / 2) {
+        parts.push(layout.paragraph(&format!(
+            "{name}, scores mostly tied: {} of the {} scans for the highest risks were drawn among equal scores.",
+            day.tied, day.risk
+        )));
+    }
     parts.join("\n\n")
 }
 
 fn render_budget_table(days: [v1::BudgetDay; 2], layout: Layout) -> String {
-    const COLUMNS: [Column<'_>; 7] = [
+    const COLUMNS: [Column<'_>; 8] = [
         Column::key("DAY (UTC)"),
         Column::key("CONTAINERS").numeric(),
         Column::key("BUDGET").numeric(),
         Column::main("RANDOM").numeric(),
         Column::main("BY RISK").numeric(),
+        Column::main("TIES DRAWN").numeric(),
         Column::key("MANDATORY").numeric(),
         Column::main("SELECTED").numeric(),
     ];
@@ -87,7 +94,8 @@ fn render_budget_table(days: [v1::BudgetDay; 2], layout: Layout) -> String {
             day.containers.to_string(),
             format!("{:.1}", day.budget),
             day.random.to_string(),
-            day.risk.to_string(),
+            day.risk.saturating_sub(day.tied).to_string(),
+            day.tied.to_string(),
             day.mandatory.to_string(),
             match day.containers {
                 0 => selected.to_string(),

@@ -6,7 +6,7 @@ use portcullis_domain::targeting::Action;
 use portcullis_proto::v1::event::{self as pb_event, Details};
 
 use crate::announcement::encode_digest;
-use crate::selection::{encode_channel, encode_sensors};
+use crate::selection::{encode_channel, encode_indicator, encode_sensors};
 
 /// Encodes only the fields that any reader of the log may see. Returns `None` if the event has no public subset.
 pub(super) fn encode_public_details(event: &Event) -> Option<Details> {
@@ -136,6 +136,7 @@ fn encode_selection(selection: &Selection) -> pb_event::Selection {
         examination: selection.controls.examine,
         grounds: selection.grounds.iter().map(encode_ground).collect(),
         risk_milli_decibans: selection.risk,
+        indicators: selection.indicators.iter().map(encode_indicator).collect(),
         scan_ppm: selection.scan_ppm,
         examination_ppm: selection.examine_ppm,
         draw_proof: proof.unwrap_or_default().into(),
@@ -155,6 +156,7 @@ fn encode_ground(ground: &Ground) -> pb_event::Ground {
         Ground::Random(_) => "random",
         Ground::Risk(_) => "risk",
         Ground::Budget => "budget",
+        Ground::Tie => "tie",
         Ground::Manifest => "manifest",
         Ground::Referral(_) => "referral",
         Ground::Carried(_) => "carried",
@@ -175,7 +177,7 @@ fn encode_ground(ground: &Ground) -> pb_event::Ground {
         }
         Ground::NotChecked(partner) => encoded.list = Some(partner.to_string()),
         Ground::Carried(inspection) => encoded.carried_from = Some(inspection.0),
-        Ground::Everything | Ground::Unscreened | Ground::Hold | Ground::Budget | Ground::Manifest => {}
+        Ground::Everything | Ground::Unscreened | Ground::Hold | Ground::Budget | Ground::Tie | Ground::Manifest => {}
     }
     encoded
 }

@@ -51,6 +51,7 @@ fn selection() -> Arc<Selection> {
             sensors: vec![Modality::Nqr],
         },
         passive: vec![Modality::Radiation],
+        indicators: Vec::new(),
         grounds: vec![
             Ground::Rule(RuleNo(4)),
             Ground::List(hit),

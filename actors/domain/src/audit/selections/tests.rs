@@ -108,6 +108,7 @@ impl LogBuilder {
             passive: Vec::new(),
             grounds: Vec::from_iter(channel.map(Ground::Random)),
             risk: 0,
+            indicators: Vec::new(),
             history: TraderHistory::default(),
             draw: Draw::from_proof(key.public(), &container(), self.latest_inspection, proof),
             scan_ppm: 0,

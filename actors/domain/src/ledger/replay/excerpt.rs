@@ -12,7 +12,7 @@ use crate::screening::drift::ChartKey;
 use crate::screening::fusion::{Reason, Verdict};
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::Tier;
-use crate::screening::selection::{Channel, Ground, Selection, manifest_risk};
+use crate::screening::selection::{Channel, Ground, Selection, manifest_risk, risk_with_indicators};
 use crate::screening::targeting::Evaluation;
 use crate::sensing::evidence::Weights;
 
@@ -231,7 +231,8 @@ impl Ledger {
         let has_ground = |ground: &Ground| selection.grounds.contains(ground);
         for (no, rule) in self.rules() {
             let ground = Ground::Rule(no);
-            let matches = rule.is_active(self.now) && matches!(rule.spec.condition.evaluate(case), Evaluation::Match);
+            let matches = rule.is_active(self.now)
+                && matches!(self.evaluate_condition(&rule.spec.condition, case), Evaluation::Match);
             if has_ground(&ground) != matches
                 && earlier_selection.is_none_or(|previous| !previous.grounds.contains(&ground))
             {
@@ -257,6 +258,7 @@ impl Ledger {
             let reached = threshold.is_some_and(|threshold| risk >= threshold);
             has_ground(&Ground::Risk(channel)) == reached && (!reached || selection.channel() >= channel)
         });
+        let risk = risk_with_indicators(risk, &selection.indicators);
         match risk == selection.risk && follows_thresholds {
             true => Ok(()),
             false => Err(format!(

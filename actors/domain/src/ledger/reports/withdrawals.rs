@@ -226,7 +226,7 @@ impl Ledger {
             match ground {
                 Ground::List(hit) if self.is_withdrawn(&Cause::List(hit.list.clone())) => {}
                 Ground::NotChecked(_) => {}
-                Ground::Everything | Ground::Budget | Ground::Random(_) | Ground::Risk(Channel::Scan) => {
+                Ground::Everything | Ground::Budget | Ground::Tie | Ground::Random(_) | Ground::Risk(Channel::Scan) => {
                     needs_scan = true
                 }
                 _ => return None,

@@ -180,7 +180,7 @@ impl Ledger {
             // The container's scan or examination was already charged to the budget.
             Some(Some(_)) => return,
         }
-        targeting.today.add(selection.budget_category());
+        targeting.today.add(selection);
     }
 
     /// Saves the selection of an inspection that is being withdrawn, for the container's next announcement to inherit.

@@ -20,7 +20,7 @@ use crate::screening::inspection::{Inspection, Ruling, Stage};
 use crate::screening::policy::{Policy, Tier};
 use crate::screening::selection::{
     CERTAIN_PPM, Channel, Controls, Draw, Ground, HITS_MAX, Selection, SelectionInputs, SelectionPolicy, TraderHistory,
-    draw, manifest_risk,
+    draw, manifest_risk, risk_with_indicators,
 };
 use crate::screening::targeting::Evaluation;
 use crate::sensing::evidence::{Modality, Weights};
@@ -39,7 +39,10 @@ impl Draft {
         if self.selection.grounds.contains(&ground) {
             return;
         }
-        if !matches!(ground, Ground::Random(_) | Ground::Budget | Ground::Carried(_)) {
+        if !matches!(
+            ground,
+            Ground::Random(_) | Ground::Budget | Ground::Tie | Ground::Carried(_)
+        ) {
             self.set_full_probability(controls);
         }
         self.selection.grounds.push(ground);
@@ -293,7 +296,7 @@ impl Ledger {
             Controls::for_channel(Channel::Scan),
         );
         for (no, rule) in self.rules().filter(|(_, rule)| rule.is_active(self.now)) {
-            match rule.spec.condition.evaluate(case) {
+            match self.evaluate_condition(&rule.spec.condition, case) {
                 Evaluation::Match => {
                     // Fall back to an examination if the combined sensors of all rules are unavailable, so that the
                     // container does not wait forever.
@@ -380,7 +383,7 @@ impl Ledger {
             self.is_held_by_documents(case, policy)
                 || policy_and_draw.is_none_or(|(selection_policy, draw)| {
                     // `tie` is a random number below one million that breaks ties between containers of equal risk.
-                    draw.tie < self.targeting.budget.probability_ppm(selection_policy, selection.risk)
+                    draw.tie < self.targeting.budget.probability_for_ppm(selection_policy, selection)
                 })
         })
     }
@@ -409,8 +412,10 @@ impl Ledger {
         let step = case.manifest_evidence().and_then(|evidence| evidence.final_step());
         let risk = manifest_risk(policy, step.map_or(Weights::ZERO, |step| step.weights))
             .saturating_add(selection_policy.history_weight(inputs.history));
-        let risk_increased = needs_draw || risk > draft.selection.risk;
-        (draft.selection.risk, draft.selection.history) = (risk, inputs.history);
+        let ranked_risk = risk_with_indicators(risk, &inputs.indicators);
+        let risk_increased = needs_draw || ranked_risk > draft.selection.risk;
+        (draft.selection.risk, draft.selection.history) = (ranked_risk, inputs.history);
+        draft.selection.indicators.clone_from(&inputs.indicators);
         for (channel, threshold) in [
             (Channel::DocumentCheck, selection_policy.check_from),
             (Channel::Scan, selection_policy.scan_from),
@@ -430,11 +435,15 @@ impl Ledger {
         };
         let scan = Controls::for_channel(Channel::Scan);
         let competes_for_budget = risk_increased && !draft.selection.controls.examine;
+        let ranked_ppm = self
+            .targeting
+            .budget
+            .probability_for_ppm(selection_policy, &draft.selection);
         let budget_ppm = match competes_for_budget {
             // Exercises (simulated containers) must always be scanned. Giving the budget as the ground makes an
             // exercise that is not marked as such look like any other container.
             _ if case.is_exercise() => CERTAIN_PPM,
-            true => self.targeting.budget.probability_ppm(selection_policy, risk),
+            true => ranked_ppm,
             false => 0,
         };
         if let Some(channel) = draw::sampled_channel(selection_policy, sampling_number) {
@@ -445,7 +454,7 @@ impl Ledger {
             draft.add(Ground::Random(channel), &controls);
         }
         if !draft.selection.controls.scan && tie_breaker < budget_ppm {
-            draft.add(Ground::Budget, &scan);
+            draft.add(self.budget_ground(ranked_ppm), &scan);
         }
         let not_sampled_ppm = u64::from(CERTAIN_PPM - selection_policy.random_ppm());
         let budget_ppm = u32::try_from(not_sampled_ppm * u64::from(budget_ppm) / u64::from(CERTAIN_PPM)).unwrap_or(0);
@@ -546,6 +555,7 @@ pub(super) fn empty_selection(policy: Digest) -> Selection {
         passive: Vec::new(),
         grounds: Vec::new(),
         risk: 0,
+        indicators: Vec::new(),
         history: TraderHistory::default(),
         draw: None,
         scan_ppm: 0,

@@ -11,6 +11,7 @@ use crate::base::detail::legacy;
 use crate::base::finding::{Finding, FindingCode};
 use crate::base::id::SampleNo;
 use crate::base::version::Version;
+use crate::freight::goods_text::intake;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::manifest::{FINDINGS_MAX, Manifest, TEXT_MAX};
 use crate::screening::chart_key::ChartKey;
@@ -47,7 +48,10 @@ impl CommandBody {
         };
         let by_text = declaration
             .filter(|manifest| manifest.has_long_description())
-            .map(|_| Version::V3);
+            .map(|manifest| match intake::has_long_description(manifest) {
+                true => Version::V7,
+                false => Version::V3,
+            });
         let by_content = by_findings.max(by_policy).max(by_lane).max(by_text);
         let by_content = by_content.max(
             declaration
@@ -62,6 +66,8 @@ impl CommandBody {
         let v6_declaration =
             declaration.filter(|manifest| manifest.has_manifest_format() || manifest.is_consolidated());
         let by_content = by_content.max(v6_declaration.map(|_| Version::V6));
+        let spans_containers = declaration.filter(|manifest| manifest.spans_containers());
+        let by_content = by_content.max(spans_containers.map(|_| Version::V7));
         let by_content = by_content.max(self.has_custom_sensor_kind().then_some(Version::V3));
         let by_content = by_content.max(self.has_gases().then_some(Version::V5));
         let by_content = by_content.max(self.has_version_7_record().then_some(Version::V7));
@@ -71,6 +77,11 @@ impl CommandBody {
     fn variant_version(&self) -> Version {
         use {ActorBody as A, ClusterCommand as C, DocumentCommand as D, ExternalBody as E, VisitCommand as V};
         match self {
+            Self::External(ExternalCommand {
+                body: E::Document(D::RememberColumns(_)),
+                ..
+            }) => Version::V7,
+            Self::Cluster(C::Select { inputs, .. }) if !inputs.indicators.is_empty() => Version::V7,
             Self::External(ExternalCommand {
                 body: E::Scan(ScanCommand::Install { .. } | ScanCommand::Receive { .. }),
                 ..
@@ -443,7 +454,10 @@ impl CommandBody {
             Self::External(ExternalCommand {
                 body: ExternalBody::Document(DocumentCommand::Report(report)),
                 ..
-            }) => return report.findings.iter_mut().for_each(downgrade),
+            }) => {
+                report.report.content.downgrade_shared_masses(version);
+                return report.findings.iter_mut().for_each(downgrade);
+            }
             Self::Actor(ActorCommand {
                 body: ActorBody::Profile { evidence, .. },
                 ..
@@ -482,6 +496,9 @@ fn needs_version_4(declaration: &PackedManifest) -> bool {
 /// Removes the manifest data that `version` cannot represent: routing details before cluster version 5, and all routing
 /// and the newer party roles before version 4.
 fn downgrade_manifest(version: Version, mut declaration: Option<&mut PackedManifest>, findings: &mut Vec<Finding>) {
+    if let Some(declaration) = declaration.as_mut() {
+        declaration.downgrade_shared_masses(version);
+    }
     if let Some(declaration) = declaration
         .as_mut()
         .filter(|manifest| version < Version::V5 && manifest.has_details())

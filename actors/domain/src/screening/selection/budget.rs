@@ -6,8 +6,8 @@
 
 use imbl::Vector;
 
-use super::{BudgetCategory, CERTAIN_PPM, SelectionPolicy};
-use crate::base::codec::canonical;
+use super::{BudgetCategory, CERTAIN_PPM, Ground, Selection, SelectionPolicy};
+use crate::base::codec::{Canonical, CodecError, Reader, canonical, put_tagged, take_tagged};
 use crate::base::id::Timestamp;
 
 /// The size of the sliding window of recent risks.
@@ -22,6 +22,10 @@ const SCAN_COST: i64 = CERTAIN_PPM as i64;
 const DOUBLING_CREDIT: i64 = 3 * SCAN_COST;
 /// The cap on both credit and debt.
 const CREDIT_LIMIT: i64 = 12 * SCAN_COST;
+/// The debt that does not narrow the share for containers with an indicator.
+const INDICATOR_OVERDRAFT: i64 = 6 * SCAN_COST;
+/// Marks the optional count of ties. It precedes a timestamp, which starts with 0.
+const TIED_TAG: u8 = 0x80;
 const DAY_MS: u64 = 24 * 3600 * 1000;
 
 /// The state of the budget. Cloning is O(1).
@@ -58,6 +62,16 @@ impl Budget {
         }
         u32::try_from(((scanned_share_ppm * total - riskier_count * SCAN_COST) / tied_count).clamp(0, SCAN_COST))
             .unwrap_or(0)
+    }
+
+    /// Like [`Self::probability_ppm`], but a container with an indicator may overdraw the budget. Otherwise a few lucky
+    /// draws among ordinary containers would cost it its scan. Later draws repay the debt.
+    pub(crate) fn probability_for_ppm(&self, policy: &SelectionPolicy, selection: &Selection) -> u32 {
+        let mut budget = self.clone();
+        if !selection.indicators.is_empty() {
+            budget.credit -= self.credit.clamp(-INDICATOR_OVERDRAFT, 0);
+        }
+        budget.probability_ppm(policy, selection.risk)
     }
 
     /// Records a new container and credits its share of the budget. Mandatory selections are excluded from the ranking.
@@ -101,13 +115,37 @@ pub struct DailyCounts {
     pub budget_ppm: u64,
     /// Containers selected at random.
     pub random: u64,
-    /// Containers selected by risk within the budget.
+    /// Containers selected with the rest of the budget, including `tied`.
     pub risk: u64,
+    /// Containers that were drawn among equal risks.
+    pub tied: u64,
     /// Containers scanned or examined on top of the budget.
     pub mandatory: u64,
 }
 
-canonical!(struct DailyCounts { start, containers, budget_ppm, random, risk, mandatory });
+impl Canonical for DailyCounts {
+    fn put(&self, out: &mut Vec<u8>) {
+        put_tagged(TIED_TAG, &self.tied, out);
+        self.start.put(out);
+        self.containers.put(out);
+        self.budget_ppm.put(out);
+        self.random.put(out);
+        self.risk.put(out);
+        self.mandatory.put(out);
+    }
+
+    fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
+        Ok(Self {
+            tied: take_tagged(TIED_TAG, "tied", from)?,
+            start: Canonical::take(from)?,
+            containers: Canonical::take(from)?,
+            budget_ppm: Canonical::take(from)?,
+            random: Canonical::take(from)?,
+            risk: Canonical::take(from)?,
+            mandatory: Canonical::take(from)?,
+        })
+    }
+}
 
 impl DailyCounts {
     /// Returns zeroed counts for the day that contains `at`.
@@ -123,10 +161,13 @@ impl DailyCounts {
         self.mandatory.saturating_mul(CERTAIN_PPM.into()) > self.budget_ppm
     }
 
-    pub(crate) fn add(&mut self, category: Option<BudgetCategory>) {
-        match category {
+    pub(crate) fn add(&mut self, selection: &Selection) {
+        match selection.budget_category() {
             Some(BudgetCategory::Random) => self.random += 1,
-            Some(BudgetCategory::Risk) => self.risk += 1,
+            Some(BudgetCategory::Risk) => {
+                self.risk += 1;
+                self.tied += u64::from(selection.grounds.contains(&Ground::Tie));
+            }
             Some(BudgetCategory::Mandatory) => self.mandatory += 1,
             None => {}
         }

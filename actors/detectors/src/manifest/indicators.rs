@@ -1,0 +1,90 @@
+//! The published risk indicators that one container's documents can show.
+//!
+//! Weights are assumptions, in milli-decibans: the rarer an indicator is in honest trade, the more it weighs.
+//! `docs/reference/indicators.md` lists the sources.
+
+use portcullis_domain::detail;
+use portcullis_domain::finding::FindingCode;
+use portcullis_domain::inspection::Inspection;
+use portcullis_domain::manifest::{Manifest, PartyRole};
+use portcullis_domain::policy::Policy;
+use portcullis_domain::selection::Indicator;
+
+use super::{VagueGoods, named_goods, party_names};
+
+const VAGUE_WEIGHT: i32 = 5_000;
+/// Applies if a code or another item says something about the load.
+const PARTLY_VAGUE_WEIGHT: i32 = 3_500;
+const PLACEHOLDER_WEIGHT: i32 = 6_000;
+const IMPOSSIBLE_MASS_WEIGHT: i32 = 6_000;
+
+/// Returns the indicators in a container's documents, each at most once. `parties` has the declared names, which the
+/// inspection holds only as hashes.
+pub fn document_indicators(
+    case: &Inspection,
+    parties: &[(PartyRole, &str)],
+    vague_goods: &VagueGoods,
+    policy: &Policy,
+) -> Vec<Indicator> {
+    let has_impossible_mass = case
+        .findings
+        .iter()
+        .any(|finding| finding.code == FindingCode::MassImpossible);
+    let mass = has_impossible_mass.then(|| Indicator {
+        reason: detail!("indicator-mass-impossible"),
+        source: detail!("indicator-source-practice"),
+        weight: IMPOSSIBLE_MASS_WEIGHT,
+    });
+    // An empty container has no trader to name.
+    let placeholder = placeholder_party(case, parties).filter(|_| !case.manifest.empty);
+    let goods = Vec::from_iter(case.documents().flat_map(|document| &document.goods));
+    let mut indicators = named_goods::indicators(&goods);
+    indicators.extend(
+        [placeholder, mass, vagueness(&case.manifest, vague_goods, policy)]
+            .into_iter()
+            .flatten(),
+    );
+    indicators
+}
+
+fn vagueness(manifest: &Manifest, vague_goods: &VagueGoods, policy: &Policy) -> Option<Indicator> {
+    let items = vague_goods.classify(manifest);
+    let lacks_code = items
+        .vague
+        .iter()
+        .any(|index| manifest.goods[*index].commodity_code.is_empty());
+    // A trained model has measured the risk of a code, which is better than an assumption.
+    let first = items
+        .vague
+        .first()
+        .filter(|_| lacks_code || policy.manifest_models.is_empty())?;
+    Some(Indicator {
+        reason: detail!("indicator-goods-vague", item = first + 1),
+        source: detail!("indicator-source-ics2"),
+        weight: match lacks_code && !items.has_precise_item {
+            true => VAGUE_WEIGHT,
+            false => PARTLY_VAGUE_WEIGHT,
+        },
+    })
+}
+
+fn placeholder_party(case: &Inspection, parties: &[(PartyRole, &str)]) -> Option<Indicator> {
+    let mut placeholders = parties.iter().filter(|(_, name)| party_names::is_placeholder(name));
+    let reason = placeholders.find_map(|(role, _)| match role {
+        PartyRole::Consignee | PartyRole::Importer | PartyRole::Buyer => {
+            Some(detail!("indicator-receiver-placeholder"))
+        }
+        PartyRole::Consignor | PartyRole::Exporter | PartyRole::Seller => Some(detail!("indicator-sender-placeholder")),
+        // Other parties are optional, so `N/A` is an honest answer.
+        _ => None,
+    });
+    // The reader of container lists reports some placeholders instead of storing them as names.
+    let mut details = case.findings.iter().filter_map(|finding| finding.facts.as_ref());
+    let is_reported = details.any(|detail| detail.find("list-party-placeholder").is_some());
+    let reason = reason.or_else(|| is_reported.then(|| detail!("indicator-party-placeholder")))?;
+    Some(Indicator {
+        reason,
+        source: detail!("indicator-source-ics2"),
+        weight: PLACEHOLDER_WEIGHT,
+    })
+}

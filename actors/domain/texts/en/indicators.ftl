@@ -1,0 +1,29 @@
+# Published risk indicators and their sources.
+
+indicator-controlled-undeclared = A description names { $goods }, but no commodity code for such goods is declared.
+indicator-dangerous-undeclared = A description names { $goods }, but no UN number for such goods is declared.
+indicator-goods-unusual = None of the last { $count } loads { $group } had such goods.
+indicator-goods-vague = The description of item { $item } is too vague to tell what the goods are.
+indicator-group-route = on this route
+indicator-group-trader = of this trader
+indicator-mass-impossible = A document declared more mass than a container can hold.
+indicator-mass-unusual = The declared mass is { $mass_kg } kg, while similar loads { $group } had { $min_kg } to { $max_kg } kg.
+indicator-named-arms = arms or ammunition
+indicator-named-charcoal = charcoal
+indicator-named-fireworks = fireworks
+indicator-named-fishmeal = fishmeal or krill meal
+indicator-named-hypochlorite = calcium hypochlorite
+indicator-named-lithium = lithium batteries
+indicator-named-nitrate = ammonium, potassium or sodium nitrate
+indicator-named-seed-cake = seed cake
+indicator-named-spirits = spirits
+indicator-named-tobacco = tobacco products
+indicator-party-placeholder = A placeholder stands in for the name of the goods' sender or receiver.
+indicator-receiver-placeholder = A placeholder stands in for the name of the goods' receiver.
+indicator-sender-placeholder = A placeholder stands in for the name of the goods' sender.
+indicator-source-cargo-integrity = Cargo Integrity Group, Cargoes of Concern (2024)
+indicator-source-ics2 = the EU's ICS2 stop words
+indicator-source-imdg = IMDG Code
+indicator-source-practice = trade articles on customs targeting
+indicator-source-wco = risk areas of the WCO Illicit Trade Report
+indicator-trader-new = This port has no earlier shipment of this trader on record.
