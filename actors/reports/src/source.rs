@@ -87,6 +87,7 @@ pub fn is_administrative(event: &Event) -> bool {
         | Event::SessionUsed { .. }
         | Event::SessionsEnded { .. }
         | Event::DocumentStored(_)
+        | Event::BillCargoRecorded { .. }
         | Event::WebhooksAdvanced { .. }
         | Event::ShareQueried { .. }
         | Event::Collected { .. }

@@ -166,23 +166,36 @@ impl Masses {
 }
 
 /// Combines the two containers on a trailer into one manifest, and returns it with the tare uncertainty in kilograms.
-/// Returns `None` unless both declare a mass.
+/// Returns `None` unless both declare a mass, or share one with other containers.
 fn trailer_manifest(subject: &ScanSubject<'_>) -> Option<(Manifest, u32)> {
     let neighbour = subject.neighbour.filter(|_| subject.containers == 2)?;
     let (mut goods_g, mut tare_g, mut sigma_g) = (0_u64, 0, 0);
+    let mut bounded_count = 0;
     for manifest in [subject.declared.manifest, neighbour.manifest] {
         let declared_g = manifest.declared_mass_g().filter(|grams| *grams > 0);
-        goods_g = goods_g.checked_add(declared_g.or(manifest.empty.then_some(0))?)?;
+        let declared_g = declared_g.or(manifest.empty.then_some(0));
+        bounded_count += usize::from(declared_g.is_none());
+        goods_g = goods_g.checked_add(declared_g.or_else(|| manifest.mass_bound_g())?)?;
         let estimate = tare::estimate(manifest);
         tare_g += estimate.mass_g;
         sigma_g += estimate.sigma_g;
     }
-    let manifest = Manifest {
-        gross_mass_g: Some(goods_g),
+    if bounded_count == 2 {
+        // A bill that is in both containers counts once.
+        let [own, other] =
+            [subject.declared.manifest, neighbour.manifest].map(|manifest| &manifest.routing.details.shared_masses);
+        let common = own.iter().filter(|mass| mass.bill.is_some() && other.contains(mass));
+        goods_g = common.fold(goods_g, |sum, mass| sum.saturating_sub(mass.mass_g));
+    }
+    let mut manifest = Manifest {
+        gross_mass_g: (bounded_count == 0).then_some(goods_g),
         tare_mass_g: Some(tare_g),
         empty: goods_g == 0,
         ..Manifest::default()
     };
+    if bounded_count > 0 {
+        manifest.share_mass(None, goods_g);
+    }
     let is_usable = tare::is_plausible(tare_g) && goods_g / 1000 <= GROSS_MAX_KG.unsigned_abs();
     is_usable.then_some((manifest, u32::try_from(sigma_g / 1000).ok()?))
 }

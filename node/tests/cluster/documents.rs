@@ -483,3 +483,28 @@ async fn asycuda_manifest_supports_house_bills_appending_and_reloading() {
         assert_eq!(visit.to_string().contains("GOODS_DIFFER"), differs, "{visit}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: privacy"]
+async fn a_house_bill_without_a_container_waits_joins_its_master_and_can_be_cancelled() {
+    let port = TestSeaport::launch_with_config("").await;
+    port.grant("system/tos-1", "system", &["--terminal", "T1"]).await;
+    port.grant("person/ben", "officer", &[]).await;
+    let house = |function, goods| {
+        let body = format!("CNI+1'RFF+MB:BL1'RFF+BH:HOUSE1'NAD+CN+++MARROWGATE STORES'GID+1'FTX+AAA+++{goods}'");
+        interchange("CUSCAR", "85+H1", function, &body)
+    };
+    let goods = async || get_inspection(&port, CONTAINERS[0]).await["manifest"]["goods"].to_string();
+    let waiting = submit_document(&port, &house(9, "CUPS"), &[]).await.ok_json();
+    assert!(waiting.to_string().contains("AWAITS_BILL"), "{waiting}");
+    submit_document(&port, &manifest(9, "TEA"), &[]).await.ok_json();
+    assert!(goods().await.contains("CUPS"));
+
+    let replaced = submit_document(&port, &house(5, "RIFLES"), &[]).await;
+    assert_eq!(counts(&replaced), json!({ "amended": 1 }));
+    assert!(goods().await.contains("RIFLES") && !goods().await.contains("CUPS"));
+    submit_document(&port, &interchange("CUSCAR", "85+H1", 1, ""), &[])
+        .await
+        .ok_json();
+    assert!(goods().await.contains("TEA") && !goods().await.contains("RIFLES"));
+}

@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use portcullis_domain::routing::{
-    ArrivalMode, BILLS_MAX, Bill, Details, Direction, NAME_MAX, REFERENCES_MAX, Routing, VesselCall, search_key,
+    ArrivalMode, BILLS_MAX, Bill, Details, Direction, NAME_MAX, REFERENCES_MAX, Routing, SharedMass, VesselCall,
+    search_key,
 };
 use portcullis_domain::text::Text;
 use portcullis_proto::v1 as pb;
@@ -50,8 +51,29 @@ pub(crate) fn decode_routing(routing: pb::Routing) -> Result<Routing, InvalidFie
         details: Details {
             references,
             vessels: decode_texts("vessels", routing.vessels)?,
+            shared_masses: invalid::bounded_list(
+                "shared_masses",
+                routing.shared_masses,
+                BILLS_MAX,
+                decode_shared_mass,
+            )?,
             ..Details::default()
         },
+    })
+}
+
+fn decode_shared_mass(mass: pb::SharedMass) -> Result<SharedMass, InvalidField> {
+    if mass.mass_g == 0 {
+        return Err(InvalidField::new(
+            "mass_g",
+            "it is zero; leave out a mass that is unknown",
+        ));
+    }
+    Ok(SharedMass {
+        bill: (!mass.bill.is_empty())
+            .then(|| invalid::parse("bill", &mass.bill))
+            .transpose()?,
+        mass_g: mass.mass_g,
     })
 }
 
@@ -89,10 +111,13 @@ pub(crate) fn encode_routing(routing: &Routing) -> Option<pb::Routing> {
         bills: routing.bills.iter().map(bill).collect(),
         arrived: encode_arrival(routing.arrived).into(),
         full: routing.full,
+        shared_masses: Vec::from_iter(routing.details.shared_masses.iter().map(|mass| pb::SharedMass {
+            bill: mass.bill.as_ref().map(ToString::to_string).unwrap_or_default(),
+            mass_g: mass.mass_g,
+        })),
         ..Default::default()
     });
-    // `details` are not encoded, so a routing that has nothing else produces an empty message. Return `None` for it
-    // too.
+    // The other `details` are not encoded, so a routing that has nothing else produces an empty message.
     encoded.filter(|encoded| *encoded != pb::Routing::default())
 }
 

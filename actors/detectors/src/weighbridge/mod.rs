@@ -13,6 +13,9 @@
 //! range is clamped to that range and never counts as evidence of compliance. An impossible declared mass or tare is
 //! ignored, because it must be in another unit of measurement or covers a whole consignment.
 //!
+//! A mass that is declared only for several containers together is an upper bound. A load above it is compared with it.
+//! A load within it is no evidence either way, and the ledger adds it to those of the other containers.
+//!
 //! # Axles
 //! If the axle loads add up to the gross mass, they give the load's position. A heavy end is weak evidence of
 //! undeclared goods (`axles`). Exceeding a legal limit or the container's rating produces a finding for the officer,
@@ -38,7 +41,7 @@ pub(crate) use self::mass::log_likelihood_ratio;
 pub use self::scale::SPEED_MAX_KMH;
 
 /// Name and version of this interpreter.
-pub const VERSION: &str = "weighbridge-gaussian/3";
+pub const VERSION: &str = "weighbridge-gaussian/4";
 
 /// Maximum plausible gross mass of a truck on a port lane.
 pub const GROSS_MAX_KG: i64 = 80_000;
@@ -87,7 +90,14 @@ pub fn interpret(weighing: &Weighing, manifest: &Manifest) -> Interpretation {
     let container_gross_sigma = sigma_kg(weighing).hypot(vehicle.sigma_kg).hypot(extra_sigma_kg);
     let container_gross_kg = weighing.gross_mass_kg as f64 - vehicle.kg;
     findings.extend(check_container_rating(container_gross_kg, container_gross_sigma));
-    let declared_kg = match declared_kg(manifest) {
+    let goods_kg = container_gross_kg - container.kg;
+    let dunnage_sigma_kg = if manifest.empty { DUNNAGE_SIGMA_KG } else { 0.0 };
+    let sigma = container_gross_sigma.hypot(container.sigma_kg).hypot(dunnage_sigma_kg);
+    let bound_g = manifest.mass_bound_g().filter(|_| manifest.declared_mass_g().is_none());
+    let declared_kg = match bound_g.map_or_else(
+        || declared_kg(manifest),
+        |grams| exceeded_bound_kg(grams, goods_kg, sigma),
+    ) {
         Ok(kg) => kg,
         Err(finding) => {
             findings.push(finding);
@@ -117,10 +127,14 @@ pub fn interpret(weighing: &Weighing, manifest: &Manifest) -> Interpretation {
         findings.push(Finding::typed(FindingCode::ElementMissing, "vehicle_mass_kg", detail));
         ability = DetectionCapability::Degraded;
     }
-    let goods_kg = container_gross_kg - container.kg;
-    let dunnage_sigma_kg = if manifest.empty { DUNNAGE_SIGMA_KG } else { 0.0 };
-    let sigma = container_gross_sigma.hypot(container.sigma_kg).hypot(dunnage_sigma_kg);
-    let mismatch = mass_mismatch(goods_kg, declared_kg, sigma);
+    let mismatch = mass_mismatch(goods_kg, declared_kg, sigma).map(|finding| match bound_g {
+        Some(_) => Finding::typed(
+            finding.code,
+            "gross_mass_g",
+            detail!("weighing-over-bill", comparison = finding.to_detail()),
+        ),
+        None => finding,
+    });
     let excess = goods_kg - declared_kg;
     let clamped_excess = mass::clamp_to_model_range(excess, declared_kg);
     let mass_log_ratio = match mismatch.is_some() && clamped_excess != excess {
@@ -154,6 +168,17 @@ fn declared_kg(manifest: &Manifest) -> Result<f64, Finding> {
         _ if manifest.empty => return Ok(0.0),
         _ => detail!("weighing-declared-mass-missing"),
     };
+    Err(Finding::typed(FindingCode::MassUnknown, "gross_mass_g", detail))
+}
+
+/// Returns the bound if the goods exceed it, or else a finding that records their mass.
+fn exceeded_bound_kg(bound_g: u64, goods_kg: f64, sigma: f64) -> Result<f64, Finding> {
+    let bound_kg = bound_g as f64 / 1_000.0;
+    if goods_kg > bound_kg && mass_mismatch(goods_kg, bound_kg, sigma).is_some() {
+        return Ok(bound_kg);
+    }
+    let [measured_kg, sigma_kg, bound_kg] = [goods_kg.max(0.0), sigma, bound_kg].map(|kg| Value::fixed(kg, 0));
+    let detail = detail!("weighing-within-bill", measured_kg, sigma_kg, bound_kg);
     Err(Finding::typed(FindingCode::MassUnknown, "gross_mass_g", detail))
 }
 

@@ -300,3 +300,21 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn a_bills_mass_is_only_an_upper_bound() {
+    let mut shared = manifest(None);
+    shared.share_mass(None, 8_000_000);
+    for (goods_kg, code, id) in [
+        (500, FindingCode::MassUnknown, "weighing-within-bill"),
+        (8_200, FindingCode::MassUnknown, "weighing-within-bill"),
+        (24_000, FindingCode::MassOverDeclared, "weighing-over-bill"),
+    ] {
+        let result = interpret(&scale_reading(goods_kg + 18_000), &shared);
+        assert_eq!(
+            (result.findings[0].code, result.findings[0].to_detail().id()),
+            (code, id)
+        );
+        assert_eq!(undeclared_weight(&result).signum(), i32::from(goods_kg == 24_000));
+    }
+}

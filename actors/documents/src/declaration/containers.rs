@@ -10,7 +10,7 @@ use portcullis_domain::manifest::{
     Document, FINDINGS_MAX, GOODS_ITEMS_MAX, GoodsItem, Manifest, PARTIES_MAX, Party, PartyDetails, PartyRole,
     Personal, TEXT_MAX,
 };
-use portcullis_domain::routing::{BILLS_MAX, Routing};
+use portcullis_domain::routing::{BILLS_MAX, BillNo, Routing};
 use portcullis_domain::text::Text;
 
 use super::{Declaration, DeclaredContainer, Equipment, ScopedDetails};
@@ -19,6 +19,8 @@ use crate::unread;
 /// Length of the declarant tag, in hex digits. The tag is a short hash appended to the trader's reference. It is long
 /// enough to distinguish declarants that share a container, but too short to identify a trader.
 const TAG_DIGITS: usize = 2;
+/// A declaration without containers is stored once for each of its bills.
+const JOINED_BILLS_MAX: usize = 100;
 /// Roles that may have issued the declaration's reference, in order of precedence.
 const ISSUER_ROLES: [PartyRole; 4] = [
     PartyRole::Declarant,
@@ -46,7 +48,11 @@ impl Declaration {
             .iter()
             .map(|equipment| {
                 let mut findings = self.findings.clone();
-                findings.extend(equipment.id.findings());
+                if equipment.id.is_for_bill() {
+                    findings.retain(|finding| finding.code != FindingCode::EquipmentMissing);
+                } else {
+                    findings.extend(equipment.id.findings());
+                }
                 if has_shared_goods {
                     findings.push(Finding::typed(
                         FindingCode::SharedManifest,
@@ -90,6 +96,7 @@ impl Declaration {
                     parties.collect(),
                     self.merged_routing(&scopes, &mut findings),
                 );
+                self.relate_to_bills(&equipment.id, &mut manifest);
                 if manifest.goods.len() > GOODS_ITEMS_MAX {
                     manifest.goods.truncate(GOODS_ITEMS_MAX);
                     let detail = detail!("declaration-too-many-codes", limit = GOODS_ITEMS_MAX);
@@ -173,6 +180,50 @@ impl Declaration {
             discharge_port: discharge_port.clone(),
             bills: bills.into_iter().cloned().collect(),
             ..Routing::default()
+        }
+    }
+
+    /// Assigns a declaration that names no container to its bills, each under [`EquipmentId::for_bill`]. Returns
+    /// whether it did.
+    pub fn assign_to_bills(&mut self) -> bool {
+        if self.equipment_named > 0 || !self.equipment.is_empty() || self.outer_bills().len() > JOINED_BILLS_MAX {
+            return false;
+        }
+        self.equipment = Vec::from_iter(self.outer_bills().into_iter().map(|bill| Equipment {
+            id: EquipmentId::for_bill(bill),
+            size_type: String::new(),
+            seals: Vec::new(),
+        }));
+        !self.equipment.is_empty()
+    }
+
+    /// Returns the master bills, or else the house bills.
+    fn outer_bills(&self) -> BTreeSet<&BillNo> {
+        let bills = self.routing.bills.iter();
+        let has_master = bills.clone().any(|bill| !bill.house);
+        bills
+            .filter(|bill| bill.house != has_master)
+            .map(|bill| &bill.number)
+            .collect()
+    }
+
+    /// Links a placeholder to its bill, or limits a container without a mass to the declaration's total.
+    fn relate_to_bills(&self, id: &EquipmentId, manifest: &mut Manifest) {
+        if id.is_for_bill() {
+            if let Some(bill) = self
+                .outer_bills()
+                .into_iter()
+                .find(|bill| EquipmentId::for_bill(bill) == *id)
+            {
+                manifest.join_by_bill(bill.clone());
+            }
+        } else if !self.is_single_container() && manifest.declared_mass_g().is_none() {
+            let mut masses = self
+                .goods
+                .iter()
+                .map(|goods| goods.item.gross_mass_g.filter(|grams| *grams > 0));
+            let sum = masses.try_fold(0_u64, |sum, mass| sum.checked_add(mass?));
+            manifest.share_mass(None, sum.max(self.gross_mass_g).unwrap_or(0));
         }
     }
 

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::freight::bill_cargo::without_joined;
 use crate::freight::declarations::merge_declarations;
 use crate::freight::document::DocumentKind;
 use crate::freight::house_bills::mass_by_bill;
@@ -55,6 +56,10 @@ pub(crate) fn without_consignments(document: &Manifest, excluded: &BTreeSet<&Bil
     if rest.goods.len() < document.goods.len() {
         rest.gross_mass_g = None;
         rest.routing.bills.retain(|bill| !is_excluded(&bill.number));
+        rest.routing
+            .details
+            .shared_masses
+            .retain(|mass| !mass.bill.as_ref().is_some_and(is_excluded));
     }
     Some(rest)
 }
@@ -76,6 +81,14 @@ pub(crate) fn merge_consignments(earlier: &PackedManifest, new: &PackedManifest)
     details.references.dedup();
     details.vessels = union(&old.vessels, &details.vessels);
     details.goods_bills = [goods_bills(earlier), goods_bills(new)].concat();
+    // A total no longer holds if the other document has further goods under it.
+    let still_whole = |own: &Manifest, other: &Manifest| {
+        let others = BTreeSet::from_iter(goods_bills(other));
+        let mut masses = own.routing.details.shared_masses.clone();
+        masses.retain(|mass| others.is_empty() || (mass.bill.is_some() && !others.contains(&mass.bill)));
+        masses
+    };
+    details.shared_masses = [still_whole(earlier, new), still_whole(new, earlier)].concat();
     merged
 }
 
@@ -88,6 +101,8 @@ fn union<T: Clone + PartialEq>(first: &[T], second: &[T]) -> Vec<T> {
 /// as do the two legs of a transhipment.
 pub(crate) fn merge_as_one_load(declarations: &[PackedManifest]) -> PackedManifest {
     let mut merged = merge_declarations(declarations);
+    let own = without_joined(declarations);
+    let declarations = own.as_deref().unwrap_or(declarations);
     let group_key = |document: &PackedManifest| (DocumentKind::of(document), document.routing.is_outbound());
     let has_inbound = declarations.iter().any(|document| document.routing.inbound.is_some());
     let groups = BTreeSet::from_iter(declarations.iter().map(group_key));

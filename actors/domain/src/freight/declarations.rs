@@ -10,6 +10,8 @@
 use std::collections::BTreeSet;
 
 use crate::base::detail::{Detail, Value};
+use crate::freight::bill_cargo::without_joined;
+use crate::freight::bill_mass::merged_bound_g;
 use crate::freight::document::DocumentKind;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::manifest::{GoodsItem, Manifest, PARTIES_MAX, SEALS_MAX};
@@ -24,6 +26,21 @@ pub(crate) fn merge_declarations(declarations: &[PackedManifest]) -> PackedManif
     if let [only] = declarations {
         return only.clone();
     }
+    let mut merged = merge_kinds(declarations);
+    // A joined copy does not say how much of its cargo is in this container.
+    if let Some(own) = without_joined(declarations) {
+        merged.gross_mass_g = merge_declarations(&own).declared_mass_g();
+    }
+    if let Some(bound_g) = merged_bound_g(declarations) {
+        merged.routing.details.shared_masses.clear();
+        merged.share_mass(None, bound_g);
+    } else if merged.joined_bill().is_some() {
+        merged.routing = merged.routing();
+    }
+    merged
+}
+
+fn merge_kinds(declarations: &[PackedManifest]) -> PackedManifest {
     let of_kind = |kind| {
         let same_kind = declarations
             .iter()
@@ -237,6 +254,9 @@ pub(crate) fn has_unchanged_content(
         kind != DocumentKind::Declaration
             && same_content
             && same_consolidated_bills
+            && known
+                .mass_bound_g()
+                .is_none_or(|bound_g| new.mass_bound_g() == Some(bound_g))
             && known.routing.same_route(&new.routing)
     })
 }

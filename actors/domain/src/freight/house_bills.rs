@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::freight::consignments::{consignment_bills, goods_bills, without_consignments};
+use crate::freight::consignments::{consignment_bills, goods_bills, has_house_bill, without_consignments};
 use crate::freight::declarations::declares_goods;
 use crate::freight::document::DocumentKind;
 use crate::freight::manifest::Manifest;
@@ -64,6 +64,23 @@ fn quantities_by_bill(document: &Manifest) -> QuantityByBill {
     by_bill
 }
 
+/// Returns each bill's mass in grams, or zero if it is unknown.
+pub(super) fn masses_by_bill(document: &Manifest) -> impl Iterator<Item = (BillNo, u64)> + use<> {
+    let quantities = quantities_by_bill(document).into_iter();
+    quantities.map(|(bill, quantity)| (bill, quantity.mass_g))
+}
+
+/// Like [`quantities_by_bill`]. With `whole_bills`, a shared mass stands for its bill.
+fn comparable_quantities(document: &Manifest, whole_bills: bool) -> QuantityByBill {
+    let mut by_bill = quantities_by_bill(document);
+    for shared in document.routing.details.shared_masses.iter().filter(|_| whole_bills) {
+        if let Some(quantity) = shared.bill.as_ref().and_then(|bill| by_bill.get_mut(bill)) {
+            quantity.mass_g = shared.mass_g;
+        }
+    }
+    by_bill
+}
+
 fn house_bills(document: &Manifest) -> BTreeSet<&BillNo> {
     let houses = document.routing.bills.iter().filter(|bill| bill.house);
     houses.map(|bill| &bill.number).collect()
@@ -98,7 +115,9 @@ pub(crate) fn are_missing(declarations: &[PackedManifest]) -> bool {
     let mut masters = QuantityByBill::new();
     for document in declarations.iter().filter(|item| item.is_consolidated()) {
         if !document.empty && document.routing.direction != Some(Direction::RemainingOnBoard) {
-            let quantities = quantities_by_bill(document);
+            // House bills that name no container must account for the whole master, not just this container's part.
+            let mut houses = declarations.iter().filter(|item| has_house_bill(item));
+            let quantities = comparable_quantities(document, houses.all(|item| item.joined_bill().is_some()));
             for bill in document.routing.consolidated_bills() {
                 record_max(&mut masters, &bill, quantities.get(&bill).copied().unwrap_or_default());
             }
@@ -109,7 +128,8 @@ pub(crate) fn are_missing(declarations: &[PackedManifest]) -> bool {
     }
     let (mut houses, mut referenced_masters) = (QuantityByBill::new(), BTreeSet::new());
     for document in declarations.iter().filter(|item| declares_goods(item)) {
-        let (mut quantities, document_houses) = (quantities_by_bill(document), house_bills(document));
+        let mut quantities = comparable_quantities(document, document.joined_bill().is_some());
+        let document_houses = house_bills(document);
         quantities.retain(|bill, _| document_houses.contains(bill));
         let bills = BTreeSet::from_iter(document.routing.bills.iter().flat_map(|bill| bill.number.spellings()));
         let document_masters = Vec::from_iter(masters.keys().filter(|master| {

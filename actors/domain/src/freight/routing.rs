@@ -4,12 +4,14 @@ use std::fmt;
 use std::str::FromStr;
 
 use crate::base::codec::{Canonical, CodecError, Reader, canonical, put_tagged, take_tagged};
-use crate::base::id::{InvalidId, Timestamp};
+use crate::base::id::{Digest, InvalidId, Timestamp};
 use crate::base::text::Text;
 pub use crate::freight::references::{REFERENCES_MAX, references_in};
 
 /// Maximum number of bills of lading per container. A consolidated container has one house bill per consignment.
 pub const BILLS_MAX: usize = 1000;
+/// How long cargo that names only a bill waits for a container of that bill.
+pub const BILL_WAIT_DAYS: u64 = 60;
 /// Maximum length of a bill number, vessel name, voyage number or port code, in bytes.
 pub const NAME_MAX: usize = 128;
 /// Marks a reference as a consolidated bill. [`search_key`] strips this character, so no reference from a sender or
@@ -284,9 +286,61 @@ pub struct Details {
     pub goods_bills: Vec<Option<BillNo>>,
     /// The time of the reported container move.
     pub moved_at: Option<Timestamp>,
+    /// The masses that the document states only for several containers together. Requires cluster version 7.
+    pub shared_masses: Vec<SharedMass>,
+    /// Set if the document names a bill instead of a container. Requires cluster version 7.
+    pub link: Option<Box<BillLink>>,
 }
 
-canonical!(struct Details { references, vessels, goods_bills, moved_at });
+/// The gross mass of goods that are spread over several containers.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SharedMass {
+    /// The bill of the goods, or `None` for all goods of the document.
+    pub bill: Option<BillNo>,
+    /// The total, in grams.
+    pub mass_g: u64,
+}
+
+canonical!(struct SharedMass { bill, mass_g });
+
+/// How a document without container numbers reaches its containers.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct BillLink {
+    /// The bill whose containers could hold the goods.
+    pub bill: BillNo,
+    /// Whether the sender may only change containers at the terminal that the document was submitted for.
+    pub terminal_only: bool,
+    /// The record that lists the names in the original document. It must be kept as long as the original.
+    pub names: Option<Digest>,
+}
+
+canonical!(struct BillLink { bill, terminal_only, names });
+
+/// Tags of the optional fields before `moved_at`, whose encoding starts with 0 or 1.
+const SHARED_MASSES_TAG: u8 = 2;
+const LINK_TAG: u8 = 3;
+
+impl Canonical for Details {
+    fn put(&self, out: &mut Vec<u8>) {
+        self.references.put(out);
+        self.vessels.put(out);
+        self.goods_bills.put(out);
+        put_tagged(SHARED_MASSES_TAG, &self.shared_masses, out);
+        put_tagged(LINK_TAG, &self.link, out);
+        self.moved_at.put(out);
+    }
+
+    fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
+        Ok(Self {
+            references: Canonical::take(from)?,
+            vessels: Canonical::take(from)?,
+            goods_bills: Canonical::take(from)?,
+            shared_masses: take_tagged(SHARED_MASSES_TAG, "shared masses", from)?,
+            link: take_tagged(LINK_TAG, "link", from)?,
+            moved_at: Canonical::take(from)?,
+        })
+    }
+}
 
 /// Tag of the optional details, which are encoded before `full`. `full` is encoded as 0 or 1, so it cannot be mistaken
 /// for this tag. A routing without details omits the tag, and so has the same encoding as in cluster version 4.
@@ -369,7 +423,7 @@ impl Routing {
     /// Fails if there are too many bills, references or vessels, or a name is too long. The error identifies the first
     /// such field.
     pub fn check(&self) -> Result<(), InvalidId> {
-        if self.bills.len() > BILLS_MAX {
+        if self.bills.len().max(self.details.shared_masses.len()) > BILLS_MAX {
             let reason = format!("more than {BILLS_MAX} bills of lading");
             return Err(InvalidId::new("routing", "bills", reason));
         }

@@ -180,7 +180,11 @@ impl Ledger {
             ExternalBody::RecordExit { .. } | ExternalBody::Visit(VisitCommand::RecordExit { .. }) => [None, None],
             _ => return vec![Scope::Port],
         };
-        terminals.into_iter().flatten().cloned().map(Scope::Terminal).collect()
+        let mut scopes = Vec::from_iter(terminals.into_iter().flatten().cloned().map(Scope::Terminal));
+        if let ExternalBody::Document(command) = body {
+            scopes.extend(self.bill_cargo_scope(command));
+        }
+        scopes
     }
 
     /// Returns whether a container is bound for the announcing terminal: it was rebooked ("rolled") onto another

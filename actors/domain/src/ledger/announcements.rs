@@ -583,10 +583,13 @@ pub(super) fn replaced_index(
     }
 }
 
-/// Returns the index of the only declaration that is not a plan, if there is exactly one.
+/// Returns the index of the only declaration that is neither a plan nor a joined copy, if there is exactly one.
 fn sole_manifest_index(case: &Inspection) -> Option<u32> {
     let mut manifests = (0..).zip(case.individual_declarations());
-    let mut next = || manifests.find(|(_, document)| DocumentKind::of(document) != DocumentKind::Plan);
+    let mut next = || {
+        manifests
+            .find(|(_, document)| DocumentKind::of(document) != DocumentKind::Plan && document.joined_bill().is_none())
+    };
     let (at, _) = next()?;
     next().is_none().then_some(at)
 }

@@ -122,6 +122,7 @@ impl Ledger {
         }
         let may_void_permit = self.track_permit(no, &event) && self.is_rule_active(Rule::ScansCancelPermits);
         let may_add_bills = matches!(event, Event::Amended { .. } | Event::Moved { .. });
+        let adds_document = matches!(event, Event::Amended { .. } | Event::Reported { .. });
         let (mut case_with_find, mut hold_to_deliver, mut permit_superseded) = (None, None, false);
         let blockers_cancel_permits = self.is_rule_active(Rule::ReportsAreReconciled);
         let is_hold = matches!(event, Event::HoldPlaced { .. } | Event::StopApplied { .. });
@@ -144,6 +145,10 @@ impl Ledger {
                 hold_to_deliver = Some((case.terminal.clone(), case.equipment.clone()));
             }
         });
+        if adds_document {
+            self.register_bills(no);
+        }
+        self.add_up_bill_masses(no);
         if let Some((terminal, equipment)) = hold_to_deliver {
             self.expect_delivery(position, &terminal, equipment);
         }

@@ -5,6 +5,7 @@
 //! stop is a hold that an agency places on a container or a bill, and a find is contraband discovered in an
 //! examination.
 
+mod bills;
 mod bulk_operations;
 mod free_text;
 mod house_bills;

@@ -27,7 +27,7 @@ use std::time::Duration;
 
 use portcullis_consensus::Consensus;
 use portcullis_domain::access::{Name, NameKind, Role};
-use portcullis_domain::command::{ExternalBody, ExternalCommand, VisitCommand};
+use portcullis_domain::command::{DocumentCommand, ExternalBody, ExternalCommand, VisitCommand};
 use portcullis_domain::detail;
 use portcullis_domain::id::{DeviceId, Digest, LABEL_MAX, LaneId, NodeId, Principal};
 use portcullis_domain::ledger::{Ledger, Scope};
@@ -490,6 +490,12 @@ impl Access {
             };
             if self.is_bootstrap_admin(ledger, name) {
                 return Ok(());
+            }
+            // Cargo without a container reaches containers that are not known yet, so it carries the sender's scope.
+            if let ExternalBody::Document(DocumentCommand::Declare { announcement, .. }) = &mut command.body
+                && let Some(link) = &mut announcement.manifest.routing.details.link
+            {
+                link.terminal_only = ledger.grant_for(name, roles, Some(&Scope::Port)).is_none();
             }
             let scopes = ledger.scopes_of(&command.body);
             match ledger.grant_for(name, roles, None).is_some()

@@ -233,7 +233,7 @@ pub(crate) fn store_changes_for(event: &Event) -> Vec<Change> {
             equipment,
             ..
         } if !records.is_empty() => vec![visit(no, equipment, false)],
-        Event::Reported { .. } => {
+        Event::Reported { .. } | Event::BillCargoRecorded { .. } => {
             let unlinked = |(_, id): &(_, Digest)| owned_record(*id, format!("report/{id}"), None);
             records.iter().map(unlinked).collect()
         }

@@ -86,6 +86,11 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             sha256: encode_digest(&document.digest),
             inspections: document.inspections.iter().map(|(no, _)| no.0).collect(),
         }),
+        Event::BillCargoRecorded { bill, cargo, replaces } => Details::BillCargoRecorded(pb_event::BillCargoRecorded {
+            bill: bill.to_string(),
+            cargo: cargo.as_ref().map(encode_sealed_announcement),
+            replaces: replaces.map(|entry| entry.0),
+        }),
         events_outside!(Visit) => return None,
     })
 }

@@ -92,6 +92,7 @@ impl Ledger {
                 if self.is_rule_active(Rule::ReleasesCoverOneLoad) && !was_tracking_releases {
                     self.start_tracking_releases();
                 }
+                self.register_all_bills();
                 if self.is_rule_active(Rule::VersionOnRecord) {
                     self.version_activation = Some(Activation::at(position, actor, String::new()));
                 }

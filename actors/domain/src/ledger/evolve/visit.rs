@@ -41,6 +41,7 @@ impl Ledger {
                     announcement,
                     findings,
                 ));
+                self.register_bills(inspection);
                 self.recheck_agency_holds(inspection);
             }
             Event::AnnouncedAgain { inspection, .. }
@@ -100,6 +101,7 @@ impl Ledger {
             Event::Withdrawn { inspection, .. } => {
                 self.carry_over_selection(inspection, at);
                 self.archive_documents(inspection, EndReason::Retracted, None);
+                self.reconciliation.bills.remove_visit(inspection);
                 self.close_inspection(inspection, false);
             }
             Event::LeftUnreleased {
@@ -126,6 +128,7 @@ impl Ledger {
                 }
             }
             Event::DocumentStored(_) => {}
+            Event::BillCargoRecorded { bill, cargo, replaces } => self.evolve_bill_cargo(entry, bill, cargo, replaces),
             events_outside!(Visit) => {}
         }
     }
@@ -142,6 +145,7 @@ impl Ledger {
         self.authorized_removals.remove(&no);
         self.reconciliation.accepted_blockers.remove(&no);
         self.reconciliation.releases.end_visit(no);
+        self.reconciliation.bills.end_visit(no, self.now);
         self.closed_count += u64::from(count_as_closed);
         self.response_expiry_queue
             .extend(requests.iter().map(|key| (self.now, *key)));

@@ -45,6 +45,12 @@ impl Ledger {
 
     /// Implements [`Self::parties_of_ended_visit`].
     pub(in crate::ledger) fn parties_of_ended_visit_ungated(&self, body: &ExternalBody) -> Vec<Party> {
+        // Cargo without a container has no open visit either.
+        if let ExternalBody::Document(command) = body
+            && let Some(cargo) = self.cargo_changed_by(command)
+        {
+            return cargo.announcement.manifest.parties();
+        }
         let visit = match body {
             ExternalBody::Announce(announcement)
             | ExternalBody::Document(DocumentCommand::Declare { announcement, .. })

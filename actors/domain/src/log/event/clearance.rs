@@ -80,6 +80,7 @@ impl Event {
             Self::ReleaseResumed { observed, .. } => (!observed).then_some(true),
             // No wildcard: a new event about containers does not compile until it is classified.
             Self::DocumentStored(_)
+            | Self::BillCargoRecorded { .. }
             | Self::AnnouncedAgain { .. }
             | Self::Amended { .. }
             | Self::LeftUnreleased { .. }

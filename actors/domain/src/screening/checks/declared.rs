@@ -65,6 +65,9 @@ impl DeclaredValue {
 
     /// Returns whether a finding reports this value as unreadable. One that is stored as text may mean any value.
     fn is_reported_by(self, finding: &Finding) -> bool {
+        if finding.code == FindingCode::MassImpossible {
+            return self == Self::Mass;
+        }
         finding.code == FindingCode::CheckValueUnreadable
             && Self::ALL
                 .into_iter()
@@ -96,6 +99,14 @@ impl Finding {
 }
 
 impl Inspection {
+    /// Returns the finding that the containers of a bill together exceed its mass.
+    pub(crate) fn bill_overload(&self) -> Option<&Finding> {
+        let is_overload = |facts: &Detail| facts.find("bill-mass-exceeded").is_some();
+        self.findings
+            .iter()
+            .find(|finding| finding.facts.as_ref().is_some_and(is_overload))
+    }
+
     /// Returns the finding that quotes an unreadable `value`, unless the rest of the documents leaves only one reading.
     pub(super) fn undetermined_value(&self, value: DeclaredValue) -> Option<&Finding> {
         let finding = self.findings.iter().rfind(|finding| value.is_reported_by(finding))?;
@@ -103,7 +114,10 @@ impl Inspection {
         let mut codes = manifest.goods.iter().map(|item| item.commodity_code.as_str());
         let is_determined = manifest.empty
             || match value {
-                DeclaredValue::Mass => mass_g > Some(0),
+                DeclaredValue::Mass => {
+                    mass_g > Some(0)
+                        || (finding.code == FindingCode::MassImpossible && manifest.mass_bound_g().is_some())
+                }
                 DeclaredValue::Status => {
                     self.individual_declarations().iter().any(|item| item.routing.full)
                         || mass_g > Some(EMPTY_MASS_MAX_G)

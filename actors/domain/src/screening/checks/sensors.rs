@@ -44,6 +44,12 @@ impl Measurement<'_> {
             .find(|finding| finding.code == code)
     }
 
+    /// Returns a mass, in kilograms, from a weighing that was within a mass shared by several containers.
+    fn within_bill_kg(&self, name: &str) -> Option<u64> {
+        let facts = self.finding(FindingCode::MassUnknown)?.facts.as_ref()?;
+        facts.find("weighing-within-bill")?.get(name)?.as_number()
+    }
+
     /// Returns `check` with this measurement as its evidence.
     fn cited_in(&self, check: Check) -> Check {
         let scanner = self.scan.and_then(|item| item.scan.origin.scanner());
@@ -297,6 +303,16 @@ impl<'a> Measurements<'a> {
         }
     }
 
+    /// Returns the least that the goods weigh, in grams, if they were compared with a shared mass.
+    pub(crate) fn least_shared_load_g(&self) -> Option<u64> {
+        let weighing = self.best(Modality::Weighbridge).filter(|item| item.problem.is_none())?;
+        let error_kg = weighing.within_bill_kg("sigma_kg")?.saturating_mul(3);
+        weighing
+            .within_bill_kg("measured_kg")?
+            .saturating_sub(error_kg)
+            .checked_mul(1_000)
+    }
+
     fn mass_check(&self, check: Check) -> Check {
         if let Some(unread) = self.unread_value_check(DeclaredValue::Mass, check.kind) {
             return unread;
@@ -304,6 +320,12 @@ impl<'a> Measurements<'a> {
         let Some(weighing) = self.best(Modality::Weighbridge).filter(|item| item.problem.is_none()) else {
             return check;
         };
+        if let Some(bound_kg) = weighing.within_bill_kg("bound_kg") {
+            return match self.case.bill_overload() {
+                Some(finding) => check.with(CheckState::Failed, failure_detail(finding)),
+                None => check.with(CheckState::Passed, detail!("check-mass-within-bill", bound_kg)),
+            };
+        }
         let manifest = &self.case.manifest;
         let declared_g = manifest.declared_mass_g().or(manifest.empty.then_some(0));
         match declared_g.filter(|_| weighing.finding(FindingCode::MassUnknown).is_none()) {

@@ -21,6 +21,7 @@ use portcullis_wire::status::{self, WriteFailure};
 use tokio::time::timeout;
 use tonic::Status;
 
+use super::bills::{is_applied_to_bill, report_joins};
 use super::omitted::cancel_omitted;
 use super::read::{Item, Message};
 use super::refusals::Refusals;
@@ -93,6 +94,15 @@ impl ApplyAttempt<'_> {
         self.apply_steps(steps, already_completed).await?;
         self.report_refusals(Refusals::from_messages(self.submission, messages), already_completed)
             .await?;
+        if messages
+            .iter()
+            .flat_map(|message| &message.items)
+            .any(is_applied_to_bill)
+        {
+            let read = self.core.read_ledger(pb::Consistency::Lease.into(), self.rpc).await;
+            let view = read.map_err(|error| status::outcome_unknown(error.message()))?.view;
+            block_in_place(|| report_joins(messages, &view.ledger));
+        }
         match already_completed {
             true => Ok(()),
             false => self.write(end_marker_id, DocumentCommand::End).await,
@@ -170,7 +180,10 @@ impl ApplyAttempt<'_> {
         for (id, item) in batch.iter_mut() {
             let is_declaration = matches!(item.command, Some(DocumentCommand::Declare { .. }));
             item.proposed = true;
-            if let Some(DocumentCommand::Declare { announcement, .. }) = &item.command {
+            if let Some(DocumentCommand::Declare { announcement, .. }) = &mut item.command {
+                if let Some(link) = &mut announcement.manifest.routing.details.link {
+                    link.names = self.names.as_ref().map(|names| names.id());
+                }
                 item.content = Some(announcement.manifest.clone());
             }
             if let Some(outcome) = self.ledger.document_outcome(id) {

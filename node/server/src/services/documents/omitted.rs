@@ -58,24 +58,30 @@ pub(super) fn cancel_omitted(messages: &mut [Message], document: Digest, ledger:
         return;
     }
     let mut announced = AnnouncedContainers::default();
-    for case in ledger.inspections_from(InspectionNo(0)) {
-        for manifest in case.individual_declarations() {
-            // Skip declarations from an interrupted attempt at this document. They are added below, in message order.
-            if manifest
-                .document
-                .as_ref()
-                .is_some_and(|source| source.digest != document)
-            {
-                announced.add(&case.equipment, manifest);
-            }
+    let declarations = ledger.inspections_from(InspectionNo(0)).flat_map(|case| {
+        let own = case
+            .individual_declarations()
+            .iter()
+            .filter(|manifest| manifest.joined_bill().is_none());
+        own.map(move |manifest| (&case.equipment, manifest))
+    });
+    for (equipment, manifest) in
+        declarations.chain(ledger.bill_cargo().map(|cargo| (&cargo.equipment, &cargo.manifest)))
+    {
+        // Skip declarations from an interrupted attempt at this document. They are added below, in message order.
+        if manifest
+            .document
+            .as_ref()
+            .is_some_and(|source| source.digest != document)
+        {
+            announced.add(equipment, manifest);
         }
     }
     // A long replacement may span several messages, which must not cancel each other's containers.
     let mut still_listed: BTreeSet<(String, String)> = BTreeSet::new();
     for message in messages.iter().filter(|message| is_replacement(message)) {
         let listed = message.items.iter().filter(|item| is_for_this_port(item));
-        still_listed
-            .extend(listed.filter_map(|item| Some((message.supersedes.clone()?, item.result.equipment_id.clone()))));
+        still_listed.extend(listed.filter_map(|item| Some((message.supersedes.clone()?, equipment_of(item)))));
     }
     for message in messages {
         let Some(superseded_reference) = message.supersedes.clone() else {
@@ -83,7 +89,7 @@ pub(super) fn cancel_omitted(messages: &mut [Message], document: Digest, ledger:
             continue;
         };
         let with_command = message.items.iter().filter(|item| item.command.is_some());
-        let listed: BTreeSet<String> = with_command.map(|item| item.result.equipment_id.clone()).collect();
+        let listed: BTreeSet<String> = with_command.map(equipment_of).collect();
         for equipment in MessageReference::parse(&superseded_reference)
             .map(|target| announced.take(target))
             .unwrap_or_default()
@@ -100,6 +106,14 @@ pub(super) fn cancel_omitted(messages: &mut [Message], document: Digest, ledger:
             }
         }
         add_declared(&mut announced, message);
+    }
+}
+
+/// Returns the container number, or a bill's placeholder, which the result does not show.
+fn equipment_of(item: &Item) -> String {
+    match &item.command {
+        Some(DocumentCommand::Declare { announcement, .. }) => announcement.equipment.to_string(),
+        _ => item.result.equipment_id.clone(),
     }
 }
 

@@ -28,6 +28,7 @@ pub(super) struct PortContext<'a> {
     /// Applies to times without a UTC offset.
     pub(super) time_zone: jiff::tz::TimeZone,
     pub(super) cluster_version: u32,
+    pub(super) locale: portcullis_documents::table::Locale,
 }
 
 pub(super) struct Document {
@@ -76,7 +77,9 @@ impl Item {
             ..pb::ContainerResult::default()
         };
         add_findings(&mut result.findings, findings);
-        add_findings(&mut result.findings, &equipment.findings());
+        if !equipment.is_for_bill() {
+            add_findings(&mut result.findings, &equipment.findings());
+        }
         Self {
             result,
             command,
@@ -124,7 +127,7 @@ pub(super) fn read(submission: &Submission, port: &PortContext<'_>) -> Result<Do
     }
     let mut document = match format {
         Format::Edifact => super::interchange::read(submission, port)?,
-        Format::List => super::list::read_container_list(submission)?,
+        Format::List => super::list::read_container_list(submission, port.locale)?,
         Format::Structured => super::structured::read(submission, port)?,
         _ => read_wco(submission)?,
     };
@@ -152,6 +155,9 @@ pub(super) fn read(submission: &Submission, port: &PortContext<'_>) -> Result<Do
                 format!("the document does not name {requested_container}"),
             ));
         }
+    }
+    for item in document.messages.iter_mut().flat_map(|message| &mut message.items) {
+        super::bills::prepare(item, port.cluster_version, submission.simulated);
     }
     let does_more_than_announce = |message: &Message| {
         let mut commands = message.items.iter().filter_map(|item| item.command.as_ref());
@@ -260,6 +266,8 @@ fn read_wco(submission: &Submission) -> Result<Document, InvalidField> {
     let mut parsed = parsed.map_err(unreadable_content)?;
     if let Some(requested_container) = &submission.only {
         parsed.assign_to_container(requested_container);
+    } else {
+        parsed.assign_to_bills();
     }
     let containers = parsed.containers(rand::random);
     if containers.is_empty() {

@@ -7,14 +7,16 @@ use portcullis_documents::goods_codes::{CODES_MAX, commodity_codes, extra_items,
 use portcullis_documents::tree::Usage;
 use portcullis_documents::unread;
 use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::finding::FindingCode;
-use portcullis_domain::manifest::{Amount, GoodsItem, TEXT_MAX};
+use portcullis_domain::manifest::{Amount, DESCRIPTION_MAX, GoodsItem, TEXT_MAX};
 use portcullis_domain::routing::BillNo;
 
 use super::fields::{Fields, finding, one_line};
 use crate::error::ReadError;
 use crate::limits::{Budget, ENTRY_OVERHEAD_BYTES};
 use crate::read::equipment::Equipment;
+pub(super) use crate::read::goods::sum_if_known as checked_sum;
 use crate::read::notes::Notes;
 use crate::read::routing::country_of;
 use crate::read::segment::truncate_chars;
@@ -22,6 +24,8 @@ use crate::read::segment::truncate_chars;
 /// The heading of the Harmonised System for containers themselves.
 const CONTAINER_HEADING: &str = "8609";
 const CODE_DIGITS_MAX: usize = 22;
+/// From a light 20-foot container to a 45-foot or refrigerated one.
+const USUAL_TARES_G: std::ops::RangeInclusive<u64> = 1_900_000..=5_000_000;
 
 /// The goods data from one element.
 #[derive(Clone, Default)]
@@ -60,11 +64,6 @@ pub(super) struct Cargo {
     pub(super) amount: Option<Amount>,
 }
 
-/// Returns the sum, or `None` if `values` is empty, has an unknown value or overflows.
-pub(super) fn checked_sum(values: impl Iterator<Item = Option<u64>>) -> Option<u64> {
-    values.reduce(|sum, value| sum?.checked_add(value?)).flatten()
-}
-
 /// Parses the codes in a field. Free text that `parse` rejects may describe goods, so it is reported as unread text.
 fn read_codes<T>(fields: Fields<'_>, key: &str, notes: &mut Notes, parse: fn(&str) -> (Vec<T>, bool)) -> Vec<T> {
     let mut codes = Vec::new();
@@ -97,8 +96,8 @@ impl GoodsLine {
         if let Some(text) = fields.code("tariff_text").filter(|_| description.is_empty()) {
             description = one_line(text);
         }
-        let truncated = truncate_chars(&description, TEXT_MAX);
-        notes.extend((truncated.len() < description.len()).then(|| unread::truncation_finding("goods")));
+        let truncated = truncate_chars(&description, DESCRIPTION_MAX);
+        notes.extend((truncated.len() < description.len()).then(|| unread::long_description_finding("goods")));
         notes.references.add(truncated, 0);
         let suffix = fields
             .code("code_suffix")
@@ -189,7 +188,8 @@ impl GoodsLine {
             (first, second) if first.eq_ignore_ascii_case(second) => first.to_owned(),
             (first, second) => format!("{first}; {second}"),
         };
-        if description.chars().count() > TEXT_MAX || !(other.origin.is_empty() || other.origin == merged.origin) {
+        if description.chars().count() > DESCRIPTION_MAX || !(other.origin.is_empty() || other.origin == merged.origin)
+        {
             return vec![self, goods.without_quantities()];
         }
         merged.description = description.into();
@@ -237,11 +237,34 @@ fn combine(mut listed: Vec<GoodsLine>, mut goods: Vec<GoodsLine>) -> Vec<GoodsLi
 }
 
 impl Cargo {
+    pub(super) fn goods_mass_g(&self) -> Option<u64> {
+        checked_sum(self.goods.iter().map(|goods| goods.line.item.gross_mass_g))
+    }
+
+    /// Explains why the containers' masses are not those of their goods, if each repeats the bill's or is a tare.
+    fn misplaced_masses(&self, container_mass: u64, goods_mass: u64) -> Option<Detail> {
+        let masses = || {
+            self.listings
+                .iter()
+                .filter_map(|listing| listing.line.item.gross_mass_g)
+        };
+        let is_far_off = container_mass.abs_diff(goods_mass) > container_mass.min(goods_mass) / 2;
+        let goods_kg = goods_mass / 1_000;
+        if self.listings.iter().any(|listing| listing.empty) {
+            None
+        } else if masses().all(|mass| mass == goods_mass) {
+            Some(detail!("layout-container-mass-is-total", goods_kg))
+        } else {
+            (is_far_off && masses().all(|mass| USUAL_TARES_G.contains(&mass)))
+                .then(|| detail!("layout-container-mass-is-tare", goods_kg))
+        }
+    }
+
     /// Compares the total container mass with the total goods mass, and subtracts the tares if they explain the
     /// difference.
     fn check_masses(&mut self, notes: &mut Notes) {
         let container_mass = checked_sum(self.listings.iter().map(|listing| listing.line.item.gross_mass_g));
-        let goods_mass = checked_sum(self.goods.iter().map(|goods| goods.line.item.gross_mass_g));
+        let goods_mass = self.goods_mass_g();
         let Some((container_mass, goods_mass)) = container_mass
             .zip(goods_mass)
             .filter(|(actual, expected)| actual.abs_diff(*expected) > expected / 100)
@@ -251,6 +274,12 @@ impl Cargo {
         let excess = container_mass.saturating_sub(goods_mass);
         let tares = checked_sum(self.listings.iter().map(|listing| listing.possible_tare_g));
         let Some(tares) = tares.filter(|tares| tares.abs_diff(excess) <= tares / 3) else {
+            if let Some(detail) = self.misplaced_masses(container_mass, goods_mass) {
+                self.listings
+                    .iter_mut()
+                    .for_each(|listing| listing.line.item.gross_mass_g = None);
+                return notes.add_finding(FindingCode::ValueSpelling, "mass", detail);
+            }
             let detail = detail!(
                 "layout-bill-mass-differs",
                 containers_kg = container_mass / 1_000,
@@ -354,3 +383,6 @@ impl Cargo {
         Ok(lines_by_container)
     }
 }
+
+#[cfg(test)]
+mod tests;

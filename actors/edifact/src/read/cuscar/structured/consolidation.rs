@@ -2,10 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::routing::BillNo;
 
 use super::bills::BillEntry;
+use super::{Reader, StructuredError};
 use crate::error::ReadError;
 use crate::limits::{Budget, ENTRY_OVERHEAD_BYTES};
 
@@ -17,17 +19,76 @@ pub(super) struct Consolidation {
     awaiting_house_bills: BTreeSet<BillNo>,
 }
 
+impl Reader<'_> {
+    /// Assigns the goods of a declaration without containers to `container`, or else to their bills.
+    pub(super) fn place_declaration(
+        &mut self,
+        bills: &mut [BillEntry<'_>],
+        container: Option<&EquipmentId>,
+    ) -> Result<(), StructuredError> {
+        for bill in bills {
+            if let Some(container) = container {
+                bill.consignment
+                    .equipment
+                    .insert(self.container_index(container.as_str())?);
+                continue;
+            }
+            for goods in &mut bill.cargo.goods {
+                if let Some(number) = bill
+                    .master
+                    .as_ref()
+                    .or(goods.line.bill.as_ref())
+                    .or(bill.number.as_ref())
+                {
+                    goods.containers.insert(self.placeholder_index(number)?);
+                    bill.consignment.equipment.extend(&goods.containers);
+                }
+            }
+            if bill.consignment.equipment.is_empty() {
+                let reason = "the declaration names no container and no bill of lading; add one of them";
+                return Err(StructuredError(reason.to_owned()));
+            }
+        }
+        Ok(())
+    }
+
+    /// Links the bills within the file. One whose containers only another file can list gets a placeholder.
+    pub(super) fn link_bills(&mut self, bills: &mut [BillEntry<'_>]) -> Result<Consolidation, ReadError> {
+        let has_containers = |bill: &BillEntry<'_>| !bill.consignment.equipment.is_empty();
+        let placed = BTreeSet::from_iter(
+            bills
+                .iter()
+                .filter(|bill| has_containers(bill))
+                .filter_map(|bill| bill.number.clone()),
+        );
+        let lacks_master =
+            Vec::from_iter(bills.iter().map(|bill| {
+                !has_containers(bill) && bill.master.as_ref().is_some_and(|master| !placed.contains(master))
+            }));
+        let linked = Consolidation::link(bills, self.document.bill_number("master"), &mut self.budget)?;
+        for (bill, lacks_master) in bills.iter_mut().zip(lacks_master) {
+            if (lacks_master || !has_containers(bill))
+                && let Some(number) = bill.master.as_ref().or(bill.number.as_ref())
+            {
+                bill.consignment.equipment.insert(self.placeholder_index(number)?);
+            }
+        }
+        Ok(linked)
+    }
+
+    fn placeholder_index(&mut self, bill: &BillNo) -> Result<usize, ReadError> {
+        let position = self.cuscar.equipment.len() + 1;
+        self.cuscar.bill_equipment(bill, position, &mut self.budget)
+    }
+}
+
 impl Consolidation {
     /// Links house bills to their masters. A bill without containers inherits them from its master or, failing that,
     /// from its house bills.
     ///
     /// `master` is the document-level master bill of a file of house bills. Such a file may arrive before the manifest,
     /// and a master bill may have several such files.
-    pub(super) fn link(
-        bills: &mut [BillEntry<'_>],
-        master: Option<BillNo>,
-        budget: &mut Budget,
-    ) -> Result<Self, ReadError> {
+    fn link(bills: &mut [BillEntry<'_>], master: Option<BillNo>, budget: &mut Budget) -> Result<Self, ReadError> {
         let mut linked = Self::default();
         linked.awaiting_house_bills.extend(master);
         let mut containers: BTreeMap<BillNo, BTreeSet<usize>> = BTreeMap::new();

@@ -1,0 +1,16 @@
+# Masses and documents that belong to a whole bill of lading.
+
+declared-mass-impossible = the declared mass of { $mass_kg } kg is not used, because no such container holds more than { $max_kg } kg; ask the sender for this container's own mass
+weighing-within-bill = the goods weigh { $measured_kg } kg ± { $sigma_kg } kg; only a total of { $bound_kg } kg for several containers is declared
+weighing-over-bill = { $comparison }; the declared mass is for all containers of the bill together
+check-mass-within-bill = The load is within the { $bound_kg } kg declared for all containers of its bill. It has no declared mass of its own.
+bill-mass-exceeded = the containers of { $bill } together hold at least { $loaded_kg } kg, but { $declared_kg } kg are declared
+bill-awaited = the cargo waits for bill { $bill }, which has no known container yet; it is added to each one that is announced within { $days } days
+bill-cargo-cancelled = the cargo that named only a bill is cancelled
+bill-cargo-joined = document { $reference } names no container; its goods and parties count for every container of bill { $bill }
+bill-cargo-not-joined = document { $reference } for bill { $bill } could not be added, so read the original: { $cause }
+bill-cargo-limit = too many documents without container numbers are stored; send this one with its container numbers
+bill-cargo-needs-version = the cargo of bill { $bill } names no container, and joining it by its bill needs cluster version 7; finish the upgrade and send it again, or name its containers
+bill-cargo-in-exercise = an exercise must name its containers; add their numbers
+layout-container-mass-is-tare = the containers' masses look like their tares, so the bill's { $goods_kg } kg are used
+layout-container-mass-is-total = every container repeats the bill's { $goods_kg } kg, so they are counted once
