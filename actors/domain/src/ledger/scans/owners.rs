@@ -99,7 +99,10 @@ impl Ledger {
         record: &UnnumberedRecord,
     ) -> Vec<&'v Vehicle<'a>> {
         let (window_ms, during) = (self.match_window_ms(record), traffic.observation(key).during);
-        let misread = traffic.misread.get(&key).and_then(|no| self.cases.get(*no));
+        let source = traffic.unnumbered.get(&key).and_then(|own| self.cases.get(own.source));
+        let misread = source
+            .and_then(|case| Some(&case.scan(key.1)?.scan.named))
+            .filter(|number| !number.is_placeholder());
         let nearby = Vec::from_iter(view.vehicles.iter().filter(|item| item.is_near(during, window_ms)));
         let unidentified = Vec::from_iter(
             nearby
@@ -107,30 +110,32 @@ impl Ledger {
                 .filter(|item| self.containers_on(traffic, item).is_empty()),
         );
         let shows_unknown_vehicle = nearby.is_empty() || !unidentified.is_empty();
-        let is_linked = |vehicle: &Vehicle<'_>| {
+        let has_similar_number = |vehicle: &Vehicle<'_>| {
+            let mut numbers = vehicle.0.iter().filter_map(|item| traffic.number_of(item));
+            misread.is_some_and(|own| numbers.any(|other| edit_distance(own, other) <= MISREAD_CHARS_MAX))
+        };
+        let is_delivered_then = |vehicle: &Vehicle<'_>| {
             let mut sightings = vehicle
                 .0
                 .iter()
                 .filter_map(|item| traffic.sightings.get(&(item.at, item.visit)));
-            sightings.any(|sighted| match misread {
-                Some(case) => edit_distance(&case.equipment, &sighted.equipment) <= MISREAD_CHARS_MAX,
-                None => {
-                    shows_unknown_vehicle
-                        && Interval::instant(sighted.received_at).gap_ms(during) <= DELIVERY_WINDOWS * window_ms
-                }
-            })
+            shows_unknown_vehicle
+                && sightings.any(|sighted| {
+                    Interval::instant(sighted.received_at).gap_ms(during) <= DELIVERY_WINDOWS * window_ms
+                })
         };
         let may_be_unidentified = |vehicle: &Vehicle<'_>| {
             vehicle.is_near(during, QUEUE_WAIT_MS)
                 && unidentified.iter().any(|other| !other.shares_device_with(vehicle))
         };
-        let linked = view
-            .vehicles
-            .iter()
-            .filter(|vehicle| is_linked(vehicle) || may_be_unidentified(vehicle));
-        linked
-            .filter(|vehicle| view.lacks_record(traffic, vehicle, Some(&record.scanner), window_ms))
-            .collect()
+        let is_owner = |vehicle: &&Vehicle<'_>| match has_similar_number(vehicle) {
+            true => !vehicle.was_seen_by(Some(&record.scanner)),
+            false => {
+                (is_delivered_then(vehicle) || may_be_unidentified(vehicle))
+                    && view.lacks_record(traffic, vehicle, Some(&record.scanner), window_ms)
+            }
+        };
+        view.vehicles.iter().filter(is_owner).collect()
     }
 
     /// Whether `records[position]` is usable, but a queue may have put it in the place of an unusable record of `vehicle`.
@@ -164,6 +169,34 @@ impl Ledger {
         !is_unusable(&position) && earlier.filter(is_unusable).any(may_be_of_vehicle)
     }
 
+    /// Returns the traffic around `at` in which to look for a record's owners. For a misread record, its scanner's
+    /// unjoined misreadings count as unnumbered. As sightings, they would rule out the very vehicles that lack them.
+    pub(super) fn view_for_record<'a>(
+        &self,
+        traffic: &'a LaneTraffic,
+        (key, record): (RecordKey, &UnnumberedRecord),
+        at: Timestamp,
+    ) -> LaneView<'a> {
+        let mut view = self.wide_view(traffic, at, Some(&record.scanner), self.match_window_ms(record));
+        if !traffic.misread.contains_key(&key) {
+            return view;
+        }
+        for vehicle in &mut view.vehicles {
+            let unjoined = vehicle.0.extract_if(.., |item| {
+                item.scanner() == Some(&record.scanner)
+                    && self.is_attached(item)
+                    && self.cases.get(item.visit).is_some_and(|case| case.is_unidentified())
+            });
+            view.records
+                .extend(unjoined.filter_map(|item| Some((item.at, item.record?.1))));
+        }
+        view.records.sort_unstable();
+        view.records.dedup();
+        view.vehicles.retain(|vehicle| !vehicle.0.is_empty());
+        view.vehicles.sort_by_key(Vehicle::first_seen);
+        view
+    }
+
     /// Returns the traffic at a record's delivery, if that was long after its stated time.
     pub(super) fn view_at_delivery<'a>(
         &self,
@@ -172,14 +205,8 @@ impl Ledger {
         received_at: Timestamp,
     ) -> Option<LaneView<'a>> {
         let record = traffic.unnumbered.get(&key)?;
-        (Interval::instant(received_at).gap_ms(traffic.observation(key).during) > QUEUE_WAIT_MS).then(|| {
-            self.wide_view(
-                traffic,
-                received_at,
-                Some(&record.scanner),
-                self.match_window_ms(record),
-            )
-        })
+        (Interval::instant(received_at).gap_ms(traffic.observation(key).during) > QUEUE_WAIT_MS)
+            .then(|| self.view_for_record(traffic, (key, record), received_at))
     }
 
     /// Returns the possible owners of a record whose time is wrong: the vehicles that passed shortly before its

@@ -48,7 +48,7 @@ impl Ledger {
             return None;
         }
         let window_ms = self.match_window_ms(record);
-        let view = self.wide_view(traffic, key.0, Some(&record.scanner), window_ms);
+        let view = self.view_for_record(traffic, (key, record), key.0);
         let owners = self.possible_owners(traffic, &view, key, record);
         let is_matched = owners.iter().any(|vehicle| vehicle.is_near(own.during, window_ms));
         let mut suspects = self.contradicted_owners(traffic, &view, (key, record), owners);

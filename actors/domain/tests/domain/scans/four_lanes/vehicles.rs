@@ -497,6 +497,39 @@ fn excess_mass_also_stops_the_truck_that_a_shifted_clock_leaves_without_a_weighi
 }
 
 #[test]
+fn excess_mass_stops_its_truck_although_the_ticket_has_a_misread_number_and_a_wrong_time() {
+    for number in [MISREAD, &CONTAINER[..10], &CONTAINER[..9]] {
+        for (ticket_s, truck_s) in [(0, 45), (45, 0), (0, 600), (0, 4200)] {
+            for (payload_t, is_overweight) in [(15, false), (24, true)] {
+                let records: [Record<'_>; 3] = [
+                    (Ocr, &[CONTAINER], truck_s, clean()),
+                    (Weighbridge, &[number], ticket_s, ticket(payload_t, is_overweight)),
+                    (Radiography, &[CONTAINER], truck_s + 5, clean()),
+                ];
+                check(false, &records, |site| {
+                    assert_eq!(
+                        site.may_leave(CONTAINER),
+                        !is_overweight,
+                        "{number} at {ticket_s} s, truck at {truck_s} s"
+                    );
+                });
+            }
+        }
+    }
+}
+
+#[test]
+fn neighbours_misread_ticket_does_not_hide_excess_mass() {
+    let records: [Record<'_>; 4] = [
+        (Weighbridge, &[&OTHER_CONTAINER[..10]], 0, ticket(15, false)),
+        (Weighbridge, &[&CONTAINER[..10]], 25, ticket(24, true)),
+        (Radiography, &[OTHER_CONTAINER], 48, clean()),
+        (Radiography, &[CONTAINER], 73, clean()),
+    ];
+    check(false, &records, |site| assert!(!site.may_leave(CONTAINER)));
+}
+
+#[test]
 fn policy_needs_as_many_officers_for_a_possible_owner_as_for_the_image() {
     check(
         true,
