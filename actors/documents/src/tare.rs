@@ -39,3 +39,20 @@ pub fn estimate(manifest: &Manifest) -> Estimate {
     };
     Estimate { mass_g, sigma_g }
 }
+
+/// Converts a length in feet, such as `20` or `40 ft`, to the first character of an ISO 6346 size code. As a size code,
+/// `20` would also state a height, and `45` a length of 40 feet.
+pub fn length_code(text: &str) -> Option<&'static str> {
+    match text
+        .to_ascii_uppercase()
+        .trim_end_matches("FT")
+        .trim_end_matches([' ', '\'', '’'])
+    {
+        "10" => Some("1"),
+        "20" => Some("2"),
+        "30" => Some("3"),
+        "40" => Some("4"),
+        "45" => Some("L"),
+        _ => None,
+    }
+}

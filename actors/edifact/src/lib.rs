@@ -23,6 +23,7 @@ pub use interchange::{
 };
 pub use layout::{Layout, LayoutError};
 pub use limits::{BYTES_MAX, CONTAINERS_MAX};
+pub use read::quote::{Quote, quote};
 pub use read::{
     Receipt, StructuredError, is_interchange, is_test, read, read_envelope, read_receipt, read_rejections,
     read_structured,

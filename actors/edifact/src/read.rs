@@ -12,9 +12,11 @@ mod fields;
 mod goods;
 mod header;
 mod lists;
+mod long_text;
 mod notes;
 mod parties;
 mod ports;
+pub(crate) mod quote;
 mod references;
 mod reports;
 mod routing;
@@ -29,7 +31,7 @@ use portcullis_documents::{file_type, unread};
 use portcullis_domain::detail;
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::id::Digest;
-use portcullis_domain::manifest::{PartyDetails, PartyRole};
+use portcullis_domain::manifest::{PARTIES_MAX, PartyDetails, PartyRole};
 
 use self::cuscar::Cuscar;
 pub use self::cuscar::structured::{StructuredError, read_structured};
@@ -540,6 +542,10 @@ impl Reader<'_> {
             self.first_error.clone_from(&header.refusal);
         }
         let message = header.finish();
+        let extra_texts = message.asides.len().saturating_sub(PARTIES_MAX) * message.items.len();
+        self.budget
+            .manifest_bytes
+            .add(extra_texts * size_of::<ScreeningText>())?;
         let screening_texts = message
             .items
             .iter()

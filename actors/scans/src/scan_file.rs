@@ -120,8 +120,9 @@ pub struct Geometry {
 }
 
 impl Geometry {
+    /// Returns the size code, unless it is only a length, which gives no scale for the rows.
     fn stated_size_type(&self) -> Option<&str> {
-        self.size_type.as_deref().filter(|code| !code.is_empty())
+        self.size_type.as_deref().filter(|code| code.len() > 1)
     }
 }
 

@@ -96,7 +96,7 @@ edifact-discharge-port-assumed = the port of discharge is missing or no UN/LOCOD
 edifact-empty-with-goods = the container is marked empty, but goods are in it
 edifact-envelope-missing = a message has no envelope (UNB and UNZ)
 edifact-equipment-undescribed = goods name the container, but no EQD describes it
-edifact-goods-shared = { $containers } containers share a goods item; its mass was ignored
+edifact-goods-shared = { $containers } containers share a goods item, and its mass in each is not stated
 edifact-identity-check-unreadable = the identity check is neither PASSED nor FAILED, and counts as failed
 edifact-line-break-terminator = segments end in a line break instead of an apostrophe
 edifact-mass-invalid = { $input } in unit { $unit } is not a mass
@@ -119,7 +119,7 @@ edifact-trailer-reference-differs = { $tag } has the reference { $trailer_refere
 edifact-un-number-missing = dangerous goods are declared without a valid UN number
 edifact-una-space-missing = the space before the terminator is missing
 edifact-unplaced-goods-ignored = a goods item is in no container (SGP) and was ignored
-edifact-unplaced-goods-unscreened = a goods item names no container (SGP), may be in this one, and was not screened; read the original
+edifact-unplaced-goods-unscreened = a goods item names no container (SGP), and may be in this one; read the original
 edifact-value-incomplete = a value lacks its amount or currency
 
 equipment-category-unknown = category letter { $category } of { $equipment } is not { $allowed } or { $last_allowed }

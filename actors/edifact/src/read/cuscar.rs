@@ -1,29 +1,37 @@
 //! Parses CUSCAR cargo manifests. A message lists equipment (EQD segments), then consignments (CNI) with their parties
 //! (NAD) and goods items (GID). SGP segments assign the goods to the equipment.
 //!
+//! IFCSUM has the same groups, and IFTMCS is one consignment that is described in the header. In both, a goods item has
+//! references of its own, whereas a reference after a CUSCAR's goods item begins the next bill.
+//!
 //! An RFF segment names a bill of lading with the qualifier `MB` (master bill), `BH` (house bill) or `BM` (level not
 //! stated).
 
+mod distribution;
+mod masses;
+mod routine_text;
 pub(super) mod structured;
+mod subgroup;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use portcullis_documents::unread;
 use portcullis_domain::detail;
 use portcullis_domain::equipment::{EquipmentId, Iso6346};
-use portcullis_domain::finding::{Finding, FindingCode};
+use portcullis_domain::finding::FindingCode;
 use portcullis_domain::id::Digest;
 use portcullis_domain::manifest::{GoodsItem, Party, PartyRole};
 use portcullis_domain::routing::{Bill, BillNo, Direction};
 use portcullis_domain::text::Text;
 
+use self::masses::TotalMasses;
+use self::subgroup::{Stage, Subgroup};
 use super::equipment::Equipment;
-use super::goods::{Goods, Placement};
+use super::goods::{Goods, Placement, sum_if_known};
 use super::header::Header;
 use super::notes::Notes;
 use super::parties::{self, PartyCollector, SaltSource, role_of};
 use super::ports::Itinerary;
-use super::references::References;
 use super::routing::{BILL_LEN_MIN, Bills, Route, build_routing, collect_bills, country_of};
 use super::segment::{Segment, truncate_chars};
 use crate::error::ReadError;
@@ -58,10 +66,16 @@ struct Consignment {
     goods: Vec<Goods>,
     /// The number of goods items that list a container.
     assigned_item_count: usize,
-    /// The stated total masses of the consignment.
-    total: Goods,
-    /// More bills follow under the same CNI, so `total` may include their goods.
-    has_next_bill: bool,
+    /// The masses, shares and description that are stated for the consignment as a whole.
+    summary: Goods,
+    /// The mass of all its goods, which bounds each container whose share is unknown.
+    shared_mass_g: Option<u64>,
+    /// The stated total follows the bill's reference, and so is not that of the whole CNI.
+    total_follows_bill: bool,
+    /// The stated total may include the goods of other bills under the same CNI.
+    total_spans_bills: bool,
+    /// The message does not show which containers hold the goods.
+    is_unplaced: bool,
     bills: Bills,
     /// The document number of CNI.
     cni_document: Option<Bill>,
@@ -80,29 +94,69 @@ impl Consignment {
         self.parties.iter().any(|party| party.role != PartyRole::Other)
     }
 
-    /// If there is only one goods item, fills in its missing masses from the consignment's total. Adds a finding if the
-    /// total differs from the sum of the items by more than 1%.
-    fn reconcile_total(&mut self) {
-        self.notes.extend(std::mem::take(&mut self.total.notes).finish());
-        let total = &self.total.item;
-        let mass = |goods: &Goods| {
-            let placed = goods.placements.iter().filter_map(|placement| placement.gross_mass_g);
-            goods.item.gross_mass_g.or(placed.reduce(u64::saturating_add))
-        };
-        if let ([only], false) = (&mut self.goods[..], self.has_next_bill) {
-            only.item.gross_mass_g = only
-                .item
-                .gross_mass_g
-                .or(total.gross_mass_g.filter(|_| mass(only).is_none()));
-            only.item.net_mass_g = only.item.net_mass_g.or(total.net_mass_g);
-        }
-        let sum = self.goods.iter().filter_map(mass).fold(0, u64::saturating_add);
-        if total
-            .gross_mass_g
-            .is_some_and(|total| total.abs_diff(sum) > total / 100)
+    /// Adds the CNI's document number to the bills, and puts the goods items' own bills under the master bill.
+    fn complete_bills(&mut self) {
+        if let Some(bill) = self
+            .cni_document
+            .take()
+            .filter(|bill| !self.bills.contains(&bill.number))
         {
-            let detail = detail!("edifact-consignment-mass-differs");
-            self.notes.add_finding(FindingCode::ElementUnused, "MEA", detail);
+            self.bills.add_cni_bill(bill);
+        }
+        let Some(master) = self.bills.master.first() else {
+            return;
+        };
+        for goods in self
+            .goods
+            .iter_mut()
+            .filter(|goods| goods.bills.len() > 0 && goods.bills.master.is_empty())
+        {
+            goods.bills.add_cni_bill(master.clone());
+        }
+    }
+
+    fn bill_of(&self, goods: &Goods) -> Option<BillNo> {
+        goods.bills.most_specific().chain(self.bills.most_specific()).next()
+    }
+
+    /// Moves the consignment's description into its only goods item, which is created if necessary.
+    fn describe_only_item(&mut self) {
+        if self.goods.is_empty() && !self.summary.item.description.is_empty() {
+            self.goods.push(Goods::default());
+        }
+        if let [only] = &mut self.goods[..] {
+            only.take_descriptions(&mut self.summary);
+        }
+    }
+
+    /// Returns the containers that the consignment or any of its goods items names.
+    fn containers(&self) -> BTreeSet<usize> {
+        let placements = self.goods.iter().flat_map(|goods| &goods.placements);
+        placements
+            .map(|placement| placement.equipment)
+            .chain(self.equipment.iter().copied())
+            .collect()
+    }
+
+    /// Processes a segment between CNI and the first goods item.
+    fn process_segment(&mut self, segment: &Segment<'_>, subgroup: Subgroup, header: &Header<'_>) {
+        if subgroup != Subgroup::Placement {
+            self.summary.end_placement();
+        }
+        match (segment.tag(), segment.qualifier()) {
+            ("LOC", "27") => self.origin = country_of(&segment.place()).unwrap_or_default(),
+            ("LOC", _) => self.route.process_loc(segment, header.ports),
+            ("CNT", "7") => {
+                if let Some(grams) = segment.total_grams(&mut self.notes) {
+                    self.summary.item.gross_mass_g = Some(grams);
+                    self.total_follows_bill = !self.first_bill_positions.is_empty();
+                }
+            }
+            ("MEA", _) if matches!(subgroup, Subgroup::TransportShare | Subgroup::OtherLeg { .. }) => {
+                self.summary.add_part(segment, false)
+            }
+            ("MEA" | "FTX" | "GDS", _) => self.summary.process_segment(segment),
+            _ => {}
         }
     }
 
@@ -129,11 +183,18 @@ struct ContainerLoad {
     consignments: BTreeSet<usize>,
     /// The source goods items, as (consignment index, item index).
     items: Vec<(usize, usize)>,
+    /// The mass of each consignment that has goods in the container.
+    masses_g: Vec<Option<u64>>,
+    /// The mass of the consignments without goods items. Beside goods, they may be master bills that repeat them.
+    undescribed_g: Option<u64>,
 }
 
 #[derive(Debug, Default)]
 pub(super) struct Cuscar {
     group: SegmentGroup,
+    subgroup: Subgroup,
+    /// The total mass, origin and description in the header.
+    summary: Goods,
     equipment: Vec<Equipment>,
     equipment_by_number: HashMap<String, usize>,
     /// Equipment that has been mentioned but has no EQD segment yet. Maps the equipment's index to the number of
@@ -147,11 +208,6 @@ pub(super) struct Cuscar {
     cni_count: usize,
 }
 
-fn unplaced_goods_finding() -> Finding {
-    let detail = detail!("edifact-unplaced-goods-unscreened");
-    Finding::typed(FindingCode::TextUnread, "GID", detail)
-}
-
 impl Cuscar {
     pub(super) fn process_segment(
         &mut self,
@@ -160,7 +216,11 @@ impl Cuscar {
         budget: &mut Budget,
         salt: SaltSource<'_>,
     ) -> Result<(), ReadError> {
-        self.process_values(segment, header, budget)?;
+        self.subgroup = self.subgroup.next(segment, self.group, header);
+        match self.subgroup.other_stage(segment, header.ports) {
+            Some(stage) => self.process_other_leg(segment, stage, header),
+            None => self.process_values(segment, header, budget)?,
+        }
         let (group, is_nad) = (self.group, segment.tag() == "NAD");
         if let (true, SegmentGroup::Equipment(index), Some(consignment)) = (is_nad, group, self.consignments.last_mut())
         {
@@ -188,8 +248,36 @@ impl Cuscar {
             "FTX" if is_container_number_text(segment) && group == SegmentGroup::Goods => {}
             _ => _ = parties.add_remark(segment),
         }
+        routine_text::screen(segment, notes);
         notes.record_unused(segment);
         Ok(())
+    }
+
+    /// Processes a place of loading or discharge that must not replace that of the sea leg.
+    fn process_other_leg(&mut self, loc: &Segment<'_>, stage: Stage, header: &mut Header<'_>) {
+        let (route, itinerary) = match (self.group, self.consignments.last_mut()) {
+            (SegmentGroup::Equipment(index), _) => {
+                let equipment = &mut self.equipment[index];
+                (&mut equipment.route, &mut equipment.itinerary)
+            }
+            (_, Some(consignment)) => (&mut consignment.route, &mut consignment.itinerary),
+            (_, None) => (&mut header.route, &mut header.itinerary),
+        };
+        itinerary.process_other_leg(loc, header.ports);
+        match stage {
+            Stage::PreCarriage => route.process_pre_carriage(loc),
+            Stage::MainCarriage => route.fill_gap(loc),
+            Stage::OnCarriage => {}
+        }
+    }
+
+    /// Returns whether a bill's reference at this point begins another bill. A goods item's own precedes its SGP.
+    fn reference_begins_bill(&self, header: &Header<'_>) -> bool {
+        let goods = self
+            .consignments
+            .last()
+            .and_then(|consignment| consignment.goods.last());
+        self.group == SegmentGroup::Goods && (!header.is_forwarding() || goods.is_some_and(Goods::has_sgp))
     }
 
     /// Processes everything except parties, and switches group if the segment starts a new one.
@@ -199,7 +287,7 @@ impl Cuscar {
         header: &mut Header<'_>,
         budget: &mut Budget,
     ) -> Result<(), ReadError> {
-        let in_consignment = !self.consignments.is_empty();
+        let (in_consignment, subgroup) = (!self.consignments.is_empty(), self.subgroup);
         if segment.tag() == "LOC" {
             match self.group {
                 SegmentGroup::Header => {}
@@ -213,7 +301,7 @@ impl Cuscar {
         }
         match (segment.tag(), segment.qualifier()) {
             ("EQD", _) => {
-                let index = self.find_or_add_equipment(segment.get(1, 0), segment, budget)?;
+                let index = self.find_or_add_equipment(segment.get(1, 0), segment.position, budget)?;
                 self.equipment[index].process_segment(segment, MessageType::Cuscar, header.ports);
                 let first_mention = self.awaiting_eqd.remove(&index);
                 if first_mention.is_some() {
@@ -233,6 +321,17 @@ impl Cuscar {
                     segment.get(0, 1).parse().ok(),
                 );
             }
+            ("CNT", "7") if !in_consignment => {
+                segment.set_once(
+                    &mut self.summary.item.gross_mass_g,
+                    segment.total_grams(&mut self.summary.notes),
+                );
+            }
+            // The total of a further transport document, whose reference is not that of a bill.
+            ("CNT", "7") if self.group == SegmentGroup::Goods => {
+                self.current_consignment().total_spans_bills = true;
+                segment.flag_unused();
+            }
             ("CNI", _) => {
                 self.cni_count += 1;
                 self.begin_consignment(None, header, budget)?;
@@ -241,50 +340,13 @@ impl Cuscar {
                 self.current_consignment().cni_document =
                     unread::parse_bill(number, false).filter(|_| !is_sequence_number);
             }
-            // Under one CNI, each further bill of lading begins with its reference.
-            ("RFF", kind @ ("BM" | "BH" | "MB")) if self.group == SegmentGroup::Goods => {
-                let last = self.consignments.len() - 1;
-                self.current_consignment().has_next_bill = true;
-                let master = match self.current_consignment() {
-                    current if !current.has_traders() => current.master,
-                    _ => Some(last),
-                };
-                let mut bills = if kind == "MB" {
-                    Bills::default()
-                } else {
-                    self.current_consignment().bills.inherited_masters(kind == "BH")
-                };
-                budget.manifest_bytes.add(bills.len() * ENTRY_OVERHEAD_BYTES)?;
-                collect_bills(segment, &mut bills);
-                let common = self
-                    .current_consignment()
-                    .common_parties
-                    .clone()
-                    .filter(|(common_kind, _)| common_kind == kind);
-                for party in common.iter().flat_map(|(_, parties)| parties) {
-                    budget
-                        .manifest_bytes
-                        .add(ENTRY_OVERHEAD_BYTES + parties::identity_text(party).len())?;
-                }
-                let earlier = self.current_consignment();
-                // If the CNI number just repeats the first bill, it is not a master bill for the next consignment.
-                let document = earlier
-                    .cni_document
-                    .clone()
-                    .filter(|bill| kind != "MB" && !earlier.bills.contains(&bill.number));
-                let mut first_bills = earlier.first_bill_positions.clone();
-                let first = *first_bills.entry(kind.into()).or_insert(segment.position);
-                first_bills.retain(|_, position| *position <= first);
-                let references = earlier.notes.references.seen_before(first);
-                self.begin_consignment(master, header, budget)?;
-                let next = self.current_consignment();
-                (next.common_parties, next.bills, next.cni_document) = (common, bills, document);
-                (next.has_previous_bill, next.first_bill_positions) = (true, first_bills);
-                next.notes.merge_references(&references, budget)?;
+            ("RFF", "BM" | "BH" | "MB") if self.reference_begins_bill(header) => {
+                self.begin_next_bill(segment, header, budget)?
             }
             ("RFF", kind @ ("BM" | "BH" | "MB")) if self.group == SegmentGroup::Consignment => {
                 let consignment = self.current_consignment();
                 collect_bills(segment, &mut consignment.bills);
+                consignment.total_follows_bill = false;
                 consignment
                     .first_bill_positions
                     .entry(kind.into())
@@ -318,31 +380,83 @@ impl Cuscar {
                 self.assign_to_container(segment.text(3, 0, 35), None, segment, budget)?;
             }
             ("SGP", _) => segment.flag_unused(),
+            // The authentication group follows the last consignment, and is about the whole message.
+            ("AUT", _) => self.group = SegmentGroup::Header,
             ("TDT", "20") if header.message.type_name() == "IFCSUM" && header.vessel_call(false).is_none() => {
                 header.process_segment(segment)
             }
             ("TDT", "20") if self.group != SegmentGroup::Header => segment.flag_unused(),
             (tag, qualifier) => match self.group {
-                SegmentGroup::Header => header.process_segment(segment),
+                SegmentGroup::Header => {
+                    header.process_segment(segment);
+                    if matches!((tag, qualifier), ("FTX" | "GDS", _) | ("LOC", "27")) {
+                        self.summary.process_segment(segment);
+                    }
+                }
                 SegmentGroup::Equipment(index) => {
                     self.equipment[index].process_segment(segment, MessageType::Cuscar, header.ports)
                 }
-                SegmentGroup::Consignment if (tag, qualifier) == ("LOC", "27") => {
-                    self.current_consignment().origin = country_of(&segment.place()).unwrap_or_default();
-                }
-                SegmentGroup::Consignment if tag == "LOC" => {
-                    self.current_consignment().route.process_loc(segment, header.ports)
-                }
-                SegmentGroup::Consignment if tag == "MEA" => self.current_consignment().total.process_segment(segment),
-                SegmentGroup::Consignment => collect_bills(segment, &mut self.current_consignment().bills),
-                SegmentGroup::Goods => {
-                    if let Some(goods) = self.current_consignment().goods.last_mut() {
-                        goods.process_segment(segment);
+                SegmentGroup::Consignment => self.current_consignment().process_segment(segment, subgroup, header),
+                SegmentGroup::Goods => match self.current_consignment().goods.last_mut() {
+                    Some(goods)
+                        if tag == "MEA" && matches!(subgroup, Subgroup::Packages | Subgroup::TransportShare) =>
+                    {
+                        goods.add_part(segment, subgroup == Subgroup::Packages)
                     }
-                }
+                    Some(goods) => goods.process_segment(segment),
+                    None => {}
+                },
             },
         }
         Ok(())
+    }
+
+    /// Begins a further bill of lading under the same CNI, at its reference.
+    fn begin_next_bill(
+        &mut self,
+        segment: &Segment<'_>,
+        header: &Header<'_>,
+        budget: &mut Budget,
+    ) -> Result<(), ReadError> {
+        let kind = segment.qualifier();
+        let last = self.consignments.len() - 1;
+        self.consignments[last].total_spans_bills |= !self.consignments[last].total_follows_bill;
+        let master = match self.current_consignment() {
+            current if !current.has_traders() => current.master,
+            _ => Some(last),
+        };
+        let mut bills = if kind == "MB" {
+            Bills::default()
+        } else {
+            self.current_consignment().bills.inherited_masters(kind == "BH")
+        };
+        budget.manifest_bytes.add(bills.len() * ENTRY_OVERHEAD_BYTES)?;
+        collect_bills(segment, &mut bills);
+        let common = self
+            .current_consignment()
+            .common_parties
+            .clone()
+            .filter(|(common_kind, _)| common_kind == kind);
+        for party in common.iter().flat_map(|(_, parties)| parties) {
+            budget
+                .manifest_bytes
+                .add(ENTRY_OVERHEAD_BYTES + parties::identity_text(party).len())?;
+        }
+        let earlier = self.current_consignment();
+        // If the CNI number just repeats the first bill, it is not a master bill for the next consignment.
+        let document = earlier
+            .cni_document
+            .clone()
+            .filter(|bill| kind != "MB" && !earlier.bills.contains(&bill.number));
+        let mut first_bills = earlier.first_bill_positions.clone();
+        let first = *first_bills.entry(kind.into()).or_insert(segment.position);
+        first_bills.retain(|_, position| *position <= first);
+        let references = earlier.notes.references.seen_before(first);
+        self.begin_consignment(master, header, budget)?;
+        let next = self.current_consignment();
+        (next.common_parties, next.bills, next.cni_document) = (common, bills, document);
+        (next.has_previous_bill, next.first_bill_positions) = (true, first_bills);
+        next.notes.merge_references(&references, budget)
     }
 
     fn current_consignment(&mut self) -> &mut Consignment {
@@ -364,6 +478,7 @@ impl Cuscar {
         self.consignments.push(Consignment {
             master,
             route,
+            origin: self.summary.item.origin.clone(),
             ..Consignment::default()
         });
         self.group = SegmentGroup::Consignment;
@@ -374,7 +489,7 @@ impl Cuscar {
     fn find_or_add_equipment(
         &mut self,
         raw_number: &str,
-        segment: &Segment<'_>,
+        position: usize,
         budget: &mut Budget,
     ) -> Result<usize, ReadError> {
         let raw_number = truncate_chars(raw_number, 35);
@@ -384,7 +499,7 @@ impl Cuscar {
         }
         budget.containers.add(1)?;
         let mut equipment = Equipment::default();
-        (equipment.segment, equipment.raw_number) = (segment.position, raw_number.to_owned());
+        (equipment.segment, equipment.raw_number) = (position, raw_number.to_owned());
         self.equipment_by_number.insert(number, self.equipment.len());
         self.equipment.push(equipment);
         Ok(self.equipment.len() - 1)
@@ -406,26 +521,57 @@ impl Cuscar {
         segment: &Segment<'_>,
         budget: &mut Budget,
     ) -> Result<(), ReadError> {
-        let index = self.find_or_add_equipment(raw_number, segment, budget)?;
+        let index = self.find_or_add_equipment(raw_number, segment.position, budget)?;
         if self.equipment[index].segment == segment.position {
             self.awaiting_eqd.insert(index, self.consignments.len());
         }
         self.mark_laden(index);
         let in_goods = self.group == SegmentGroup::Goods;
         let consignment = self.current_consignment();
-        match consignment.goods.last_mut().filter(|_| in_goods) {
-            Some(goods)
-                if goods.placements.last().is_some_and(|last| last.equipment == index) && packages.is_none() => {}
+        let goods = match consignment.goods.last_mut().filter(|_| in_goods) {
             Some(goods) => {
                 consignment.assigned_item_count += usize::from(goods.placements.is_empty());
-                goods.add_placement(Placement {
-                    equipment: index,
-                    packages,
-                    ..Placement::default()
-                });
+                goods
             }
             None => {
                 consignment.equipment.insert(index);
+                &mut consignment.summary
+            }
+        };
+        if segment.tag() != "SGP" {
+            goods.add_reference(index);
+        } else if packages.is_some() || !goods.is_current_placement(index) {
+            goods.add_placement(Placement {
+                packages,
+                ..Placement::new(index)
+            });
+        }
+        Ok(())
+    }
+
+    /// Applies the header's mass and description to the message's consignment, if there is only one.
+    fn complete_only_consignment(&mut self, header: &Header<'_>, budget: &mut Budget) -> Result<(), ReadError> {
+        let is_complete = matches!(
+            header.message.function,
+            MessageFunction::Original | MessageFunction::Replace
+        );
+        let is_one_bill = header.message.type_name() == "IFTMCS";
+        if is_one_bill && self.consignments.is_empty() && is_complete {
+            self.begin_consignment(None, header, budget)?;
+        }
+        let [only] = &mut self.consignments[..] else {
+            return Ok(());
+        };
+        if is_one_bill && only.bills.len() == 0 {
+            only.bills = header.bills.clone();
+        }
+        // The total of an amendment or of a vessel with further containers includes other cargo.
+        let is_whole_cargo = is_complete && only.containers().len() == self.equipment.len();
+        if is_one_bill || is_whole_cargo {
+            only.summary.take_descriptions(&mut self.summary);
+            if only.summary.mass_g().is_none() {
+                only.summary.item.gross_mass_g = self.summary.item.gross_mass_g;
+                only.notes.extend(std::mem::take(&mut self.summary.notes).finish());
             }
         }
         Ok(())
@@ -474,122 +620,6 @@ impl Cuscar {
         if header.message.function == MessageFunction::Change && would_erase {
             header.message.function = MessageFunction::Add;
         }
-    }
-
-    /// Distributes the goods to the containers. Goods that list no container are assigned only if the choice is
-    /// unambiguous.
-    fn distribute_goods(&mut self, notes: &mut Notes, budget: &mut Budget) -> Result<Vec<ContainerLoad>, ReadError> {
-        if !self.consignments.iter().any(Consignment::has_container) {
-            let is_full = |index: &usize| !self.equipment[*index].empty && self.equipment[*index].id().is_ok();
-            let full: BTreeSet<usize> = (0..self.equipment.len()).filter(is_full).collect();
-            if self.equipment.len() == 1 || self.consignments.len() == 1 {
-                self.consignments
-                    .iter_mut()
-                    .for_each(|entry| entry.equipment.clone_from(&full));
-            }
-        }
-        let mut loads: Vec<ContainerLoad> = self.equipment.iter().map(|_| ContainerLoad::default()).collect();
-        let mut has_unplaced = false;
-        let last_placed = self.consignments.iter().rposition(Consignment::has_container);
-        let (mut master_references, mut follows_master) = (References::default(), false);
-        for (consignment_index, consignment) in self.consignments.iter_mut().enumerate() {
-            consignment.reconcile_total();
-            let has_container = consignment.has_container();
-            if !has_container && consignment.goods.is_empty() {
-                // This may be the master bill of the following consignments.
-                self.parties.append(&mut consignment.parties);
-                self.parties.append(&mut consignment.remarks);
-                let shared = consignment.notes.take_group_notes();
-                notes.merge_texts(&shared, budget)?;
-                if !std::mem::replace(&mut follows_master, true) {
-                    master_references = References::default();
-                }
-                match last_placed > Some(consignment_index) {
-                    true => master_references.extend(&shared.references),
-                    false => notes.merge_references(&shared.references, budget)?,
-                }
-            } else if has_container {
-                follows_master = false;
-                consignment.notes.merge_references(&master_references, budget)?;
-            }
-            if let Some(bill) = consignment
-                .cni_document
-                .take()
-                .filter(|bill| !consignment.bills.contains(&bill.number))
-            {
-                consignment.bills.add_cni_bill(bill);
-            }
-            let mut default_placements = Vec::new();
-            for index in &consignment.equipment {
-                loads[*index].consignments.insert(consignment_index);
-                default_placements.push(Placement {
-                    equipment: *index,
-                    ..Placement::default()
-                });
-            }
-            for (position, goods) in consignment.goods.iter_mut().enumerate() {
-                goods.check_placements();
-                let shared = goods.notes.take_group_notes();
-                let placements = if goods.placements.is_empty() {
-                    &default_placements
-                } else {
-                    &goods.placements
-                };
-                if placements.is_empty() && !loads.is_empty() {
-                    notes.add_finding(
-                        FindingCode::ElementUnused,
-                        "GID",
-                        detail!("edifact-unplaced-goods-ignored"),
-                    );
-                    has_unplaced = true;
-                    consignment.notes.extend(has_container.then(unplaced_goods_finding));
-                }
-                for placement in placements {
-                    self.equipment[placement.equipment].notes.merge(&shared, budget)?;
-                    let item = goods.per_container(*placement, placements.len());
-                    let extra_items = goods.extra_items(&item);
-                    let copies = 1 + extra_items.len();
-                    budget
-                        .manifest_bytes
-                        .add(copies * (ENTRY_OVERHEAD_BYTES + item.description.len()))?;
-                    if item.gross_mass_g.is_none() && goods.item.gross_mass_g.is_some() {
-                        let detail = detail!("edifact-goods-shared", containers = placements.len());
-                        self.equipment[placement.equipment].notes.add_finding(
-                            FindingCode::SharedManifest,
-                            "SGP",
-                            detail,
-                        );
-                    }
-                    let load = &mut loads[placement.equipment];
-                    load.consignments.insert(consignment_index);
-                    load.items.push((consignment_index, position));
-                    load.goods.push(item);
-                    load.goods.extend(extra_items);
-                    load.bills
-                        .resize(load.goods.len(), consignment.bills.most_specific().next());
-                }
-            }
-        }
-        let consignment_notes = self.consignments.iter_mut().map(|entry| entry.notes.take_group_notes());
-        let consignment_notes = Vec::from_iter(consignment_notes);
-        for (equipment, load) in self.equipment.iter_mut().zip(&loads) {
-            for consignment_index in &load.consignments {
-                let consignment = &self.consignments[*consignment_index];
-                let master = consignment
-                    .master
-                    .filter(|master| !consignment.has_traders() && !load.consignments.contains(master));
-                if let Some(master) = master {
-                    equipment.notes.merge_texts(&consignment_notes[master], budget)?;
-                }
-                equipment.notes.merge(&consignment_notes[*consignment_index], budget)?;
-            }
-            // Goods that name no container may be in any laden container that has no goods yet, so warn on those. If
-            // there is no such container, the goods are break bulk.
-            equipment
-                .notes
-                .extend((has_unplaced && load.goods.is_empty() && !equipment.empty).then(unplaced_goods_finding));
-        }
-        Ok(loads)
     }
 
     fn parties_of(
@@ -673,26 +703,38 @@ impl Cuscar {
             header.bills.add_cni_bill(bill);
         }
         self.join_trailing_bills(budget)?;
-        let loads = self.distribute_goods(&mut header.notes, budget)?;
+        self.complete_only_consignment(header, budget)?;
+        let mut loads = self.distribute_goods(header, budget)?;
         self.check_amendment(&loads, header);
+        self.add_possible_goods(&mut loads, budget)?;
+        let totals = TotalMasses::new(&self.consignments);
         let document = header.document(digest);
         for (mut equipment, mut load) in std::mem::take(&mut self.equipment).into_iter().zip(loads) {
             let itineraries = self.itineraries(&equipment, &load, header);
             let other_ports: Option<Vec<&str>> = itineraries.iter().map(Itinerary::foreign_discharge_port).collect();
-            if let Some([port, ..]) = other_ports.as_deref() {
+            if let Some([port, ..]) = other_ports.as_deref().filter(|_| equipment.joined_bill.is_none()) {
                 let reason = SkipReason::OtherPort((*port).to_owned());
                 header.message.skipped.push(equipment.skipped(reason));
                 continue;
             }
             equipment.itinerary = Itinerary::combine(&itineraries);
             let consignments = load.consignments.iter().map(|index| &self.consignments[*index]);
-            let groups = Vec::from_iter(consignments.map(|consignment| (&consignment.route, &consignment.bills)));
+            let mut groups = Vec::from_iter(consignments.map(|consignment| (&consignment.route, &consignment.bills)));
+            let items = load.items.iter().map(|(index, position)| {
+                let consignment = &self.consignments[*index];
+                (&consignment.route, &consignment.goods[*position].bills)
+            });
+            groups.extend(items.filter(|(_, bills)| bills.len() > 0));
             let bill_count = header.bills.len() + groups.iter().map(|(_, bills)| bills.len()).sum::<usize>();
             budget.manifest_bytes.add(bill_count * ENTRY_OVERHEAD_BYTES)?;
             equipment.notes.merge_references(&header.notes.references, budget)?;
             let mut deleted_bills = BTreeSet::new();
             if header.message.function == MessageFunction::Delete {
-                deleted_bills.extend(groups.iter().flat_map(|(_, bills)| bills.most_specific()));
+                // Deleting a goods item's own bill leaves the rest of its consignment.
+                match groups.len() > load.consignments.len() {
+                    true => deleted_bills.extend(load.bills.iter().flatten().cloned()),
+                    false => deleted_bills.extend(groups.iter().flat_map(|(_, bills)| bills.most_specific())),
+                }
                 for fallback_bills in [&equipment.bills, &header.bills] {
                     if deleted_bills.is_empty() {
                         deleted_bills.extend(fallback_bills.most_specific());
@@ -715,6 +757,14 @@ impl Cuscar {
                     return Ok((id, Action::Cancel));
                 }
                 let mut manifest = equipment.manifest(&document, load.goods, routing)?;
+                if manifest.declared_mass_g().is_none() && !manifest.empty {
+                    let undescribed_g = load.undescribed_g.filter(|_| load.masses_g.is_empty());
+                    manifest.gross_mass_g = sum_if_known(load.masses_g.into_iter()).or(undescribed_g);
+                }
+                totals.bound(&mut manifest, &load.bills);
+                if let Some(bill) = equipment.joined_bill.take() {
+                    manifest.join_by_bill(bill);
+                }
                 if manifest.routing.bills.len() > 1 {
                     load.bills.resize(manifest.goods.len(), None);
                     manifest.routing.details.goods_bills = load.bills;

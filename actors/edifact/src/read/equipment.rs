@@ -7,7 +7,7 @@ use portcullis_domain::detail;
 use portcullis_domain::equipment::{EquipmentId, Iso6346};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::manifest::{Document, GOODS_ITEMS_MAX, GoodsItem, Manifest, Party, SEALS_MAX};
-use portcullis_domain::routing::Routing;
+use portcullis_domain::routing::{BillNo, Routing};
 use portcullis_domain::text::Text;
 use portcullis_domain::visit::IdentityCheck;
 
@@ -56,6 +56,8 @@ pub(super) struct Equipment {
     pub(super) description: Text,
     pub(super) parties: Vec<Party>,
     pub(super) bills: Bills,
+    /// Set if this is only a placeholder for the containers of that bill.
+    pub(super) joined_bill: Option<BillNo>,
     pub(super) identity_check: IdentityCheck,
     verified_gross_g: Option<u64>,
     gross_with_tare_g: Option<u64>,
@@ -89,10 +91,9 @@ impl Equipment {
                 self.segment = segment.position;
                 segment.text(1, 0, 35).clone_into(&mut self.raw_number);
                 self.qualifier = truncate_chars(qualifier, 3).to_ascii_uppercase();
-                let stated = [segment.get(2, 0), segment.get(2, 3)]
-                    .into_iter()
-                    .find(|code| code.len() == 4);
-                segment.set_once(&mut self.size_type, stated.map(|code| code.to_ascii_uppercase().into()));
+                if !self.set_size_type(&[segment.get(2, 0), segment.get(2, 3)]) {
+                    segment.flag_unused();
+                }
                 if !segment.get(4, 0).is_empty() {
                     truncate_chars(segment.get(4, 0), 3).clone_into(&mut self.status);
                 }
@@ -158,6 +159,24 @@ impl Equipment {
             }
             _ => {}
         }
+    }
+
+    /// Stores the first size and type code in `texts`, or else a length in feet. Returns false if the texts state
+    /// neither, or contradict the known size.
+    pub(super) fn set_size_type(&mut self, texts: &[&str]) -> bool {
+        let length = texts.iter().find_map(|text| tare::length_code(text));
+        let code = texts
+            .iter()
+            .copied()
+            .find(|text| text.len() == 4 && tare::length_code(text).is_none());
+        let Some(new) = code.or(length).map(str::to_ascii_uppercase) else {
+            return texts.iter().all(|text| text.is_empty());
+        };
+        let known = self.size_type.get_or_insert_default();
+        if new.starts_with(known.as_str()) {
+            *known = new.as_str().into();
+        }
+        known.starts_with(&new)
     }
 
     pub(super) fn add_seal(&mut self, seal: Text) {

@@ -7,12 +7,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use portcullis_documents::unread;
 use portcullis_domain::detail;
 use portcullis_domain::finding::FindingCode;
-use portcullis_domain::manifest::{Amount, GOODS_ITEMS_MAX, GoodsItem, Party, TEXT_MAX};
+use portcullis_domain::manifest::{Amount, DESCRIPTION_MAX, GOODS_ITEMS_MAX, GoodsItem, Party};
 use portcullis_domain::text::Text;
 
+use super::long_text::pieces;
 use super::notes::Notes;
 use super::parties::describes_goods;
-use super::routing::country_of;
+use super::routing::{Bills, collect_bills, country_of};
 use super::segment::{Segment, parse_millionths, truncate_chars};
 
 /// The length of a subheading of the Harmonised System.
@@ -37,7 +38,18 @@ pub(super) struct Goods {
     extra_codes: BTreeSet<Text>,
     /// Countries of origin after the first.
     extra_origins: BTreeSet<Text>,
+    /// The rest of a description that is too long for one item.
+    extra_descriptions: Vec<Text>,
+    /// The bills that apply only to this item.
+    pub(super) bills: Bills,
     pub(super) placements: Vec<Placement>,
+    /// Maps each container that only a reference has named to its position in `placements`.
+    referenced: BTreeMap<usize, usize>,
+    /// The position in `placements` of the latest SGP segment.
+    current_placement: Option<usize>,
+    /// The summed gross masses of the shares of the means of transport, and of the packages. They stand in for a missing
+    /// mass.
+    parts_g: [Option<u64>; 2],
     in_dgs_group: bool,
     dgs_count: usize,
     /// Maps each container index to the number of DGS segments seen before its first SGP.
@@ -53,8 +65,22 @@ pub(super) struct Goods {
 pub(super) fn append_description(description: &mut Text, text: &str, notes: &mut Notes) {
     if description.as_str() != text {
         let combined = format!("{description} {text}");
-        *description = truncate_chars(combined.trim(), TEXT_MAX).into();
-        notes.extend((description.len() < combined.trim().len()).then(|| unread::truncation_finding("FTX")));
+        *description = truncate_chars(combined.trim(), DESCRIPTION_MAX).into();
+        notes.extend((description.len() < combined.trim().len()).then(|| unread::long_description_finding("FTX")));
+    }
+}
+
+/// Returns the sum, or `None` if there are no masses or one is unknown.
+pub(super) fn sum_if_known(masses: impl Iterator<Item = Option<u64>>) -> Option<u64> {
+    masses.reduce(|sum, mass| sum?.checked_add(mass?)).flatten()
+}
+
+impl Placement {
+    pub(super) fn new(equipment: usize) -> Self {
+        Self {
+            equipment,
+            ..Self::default()
+        }
     }
 }
 
@@ -83,7 +109,110 @@ impl Goods {
             return;
         }
         self.in_dgs_group = false;
-        self.placements.push(placement);
+        let position = self
+            .referenced
+            .remove(&placement.equipment)
+            .unwrap_or(self.placements.len());
+        match self.placements.get_mut(position) {
+            Some(referenced) => referenced.packages = placement.packages,
+            None => self.placements.push(placement),
+        }
+        self.current_placement = Some(position);
+    }
+
+    /// Records a container that a segment other than SGP names. A later SGP for it describes the same share.
+    pub(super) fn add_reference(&mut self, equipment: usize) {
+        if !self.dgs_count_at_placement.contains_key(&equipment) {
+            self.add_placement(Placement::new(equipment));
+            self.referenced.insert(equipment, self.placements.len() - 1);
+        }
+    }
+
+    /// Returns whether the latest SGP segment named this container.
+    pub(super) fn is_current_placement(&self, equipment: usize) -> bool {
+        let current = self
+            .current_placement
+            .map(|position| self.placements[position].equipment);
+        current == Some(equipment) && !self.referenced.contains_key(&equipment)
+    }
+
+    pub(super) fn has_sgp(&self) -> bool {
+        self.placements.len() > self.referenced.len()
+    }
+
+    /// Makes further masses apply to the goods as a whole.
+    pub(super) fn end_placement(&mut self) {
+        self.current_placement = None;
+    }
+
+    pub(super) fn container_count(&self) -> usize {
+        self.dgs_count_at_placement.len()
+    }
+
+    /// Returns the gross mass in all containers together.
+    pub(super) fn mass_g(&self) -> Option<u64> {
+        self.stated_mass_g().or(self.parts_g[0].max(self.parts_g[1]))
+    }
+
+    /// Like `mass_g`, but ignores parts, whose list may be incomplete.
+    pub(super) fn stated_mass_g(&self) -> Option<u64> {
+        let placed = || sum_if_known(self.placements.iter().map(|placement| placement.gross_mass_g));
+        self.item.gross_mass_g.or_else(placed)
+    }
+
+    pub(super) fn clear_masses(&mut self) {
+        (self.item.gross_mass_g, self.item.net_mass_g, self.parts_g) = (None, None, [None; 2]);
+        for placement in &mut self.placements {
+            (placement.gross_mass_g, placement.net_mass_g) = (None, None);
+        }
+    }
+
+    /// Processes a MEA segment about a part of the goods.
+    pub(super) fn add_part(&mut self, mea: &Segment<'_>, is_package: bool) {
+        if self.in_dgs_group || !mea.is_gross_mass() {
+            return mea.skip_measure();
+        }
+        let sum = &mut self.parts_g[usize::from(is_package)];
+        *sum = sum
+            .take()
+            .into_iter()
+            .chain(mea.grams(&mut self.notes))
+            .reduce(u64::saturating_add);
+        mea.flag_unused();
+    }
+
+    fn describe(&mut self, text: &str) {
+        let fits = text.chars().count() <= DESCRIPTION_MAX;
+        for piece in if fits {
+            vec![text]
+        } else {
+            pieces(text, DESCRIPTION_MAX)
+        } {
+            let last = self.extra_descriptions.last_mut().unwrap_or(&mut self.item.description);
+            if last.is_empty() || last.chars().count() + piece.chars().count() < DESCRIPTION_MAX {
+                append_description(last, piece, &mut self.notes);
+            } else if !piece.is_empty() {
+                self.extra_descriptions.push(piece.into());
+            }
+        }
+    }
+
+    /// Moves the description of `other` to the end of this one.
+    pub(super) fn take_descriptions(&mut self, other: &mut Self) {
+        self.describe(&std::mem::take(&mut other.item.description));
+        self.extra_descriptions.append(&mut other.extra_descriptions);
+    }
+
+    /// Returns the description as items whose mass is counted elsewhere.
+    pub(super) fn described_items(&self) -> Vec<GoodsItem> {
+        if self.item.description.is_empty() {
+            return Vec::new();
+        }
+        self.with_extra_items(GoodsItem {
+            gross_mass_g: Some(0),
+            net_mass_g: None,
+            ..self.item.clone()
+        })
     }
 
     /// Adds a finding if a container is listed twice and the placed masses exceed the item's mass.
@@ -101,8 +230,15 @@ impl Goods {
 
     pub(super) fn process_segment(&mut self, segment: &Segment<'_>) {
         match (segment.tag(), segment.qualifier()) {
-            ("FTX", _) if describes_goods(segment) => {
-                append_description(&mut self.item.description, &segment.free_text(), &mut self.notes)
+            ("FTX", _) if describes_goods(segment) => self.describe(&segment.free_text()),
+            // The product group's code and name.
+            ("GDS", _) => {
+                for component in [0, 3]
+                    .into_iter()
+                    .filter(|component| unread::is_prose(segment.peek(1, *component)))
+                {
+                    self.describe(segment.text(1, component, usize::MAX));
+                }
             }
             // This is the quantity of the dangerous goods, not the item's mass. `get` only marks it as read.
             ("MEA", _) if self.in_dgs_group => _ = segment.get(2, 1),
@@ -141,11 +277,16 @@ impl Goods {
                 }
             }
             ("PIA", _) => {
-                for element in (1..=5).filter(|element| segment.get(*element, 1) == "HS") {
-                    self.add_codes(segment.get(element, 0));
+                for element in 1..=5 {
+                    if segment.get(element, 1) == "HS" {
+                        self.add_codes(segment.get(element, 0));
+                    } else if unread::is_prose(segment.peek(element, 0)) {
+                        self.describe(segment.text(element, 0, usize::MAX));
+                    }
                 }
             }
             ("RFF", "HS") => self.add_codes(segment.get(0, 1)),
+            ("RFF", _) => collect_bills(segment, &mut self.bills),
             ("LOC", "27") => {
                 if let Some(country) = country_of(&segment.place())
                     && *self.own_origin.get_or_insert_with(|| country.clone()) != country
@@ -187,7 +328,10 @@ impl Goods {
 
     /// Parses an MEA mass. After an SGP, the mass applies only to the goods in that container.
     fn read_mass(&mut self, mea: &Segment<'_>) {
-        let (gross, net) = match self.placements.last_mut() {
+        let (gross, net) = match self
+            .current_placement
+            .and_then(|position| self.placements.get_mut(position))
+        {
             Some(placement) => (&mut placement.gross_mass_g, &mut placement.net_mass_g),
             None => (&mut self.item.gross_mass_g, &mut self.item.net_mass_g),
         };
@@ -199,9 +343,9 @@ impl Goods {
         mea.set_once(mass, mea.grams(&mut self.notes));
     }
 
-    /// Creates an extra item for each additional UN number, commodity code and origin, since a `GoodsItem` holds one of
-    /// each. All quantities stay with `first`.
-    pub(super) fn extra_items(&self, first: &GoodsItem) -> Vec<GoodsItem> {
+    /// Returns `first` and an extra item for each additional UN number, commodity code, origin and description, since a
+    /// `GoodsItem` holds one of each. All quantities stay with `first`.
+    pub(super) fn with_extra_items(&self, first: GoodsItem) -> Vec<GoodsItem> {
         let copy = || GoodsItem {
             gross_mass_g: first.gross_mass_g.map(|_| 0),
             net_mass_g: None,
@@ -221,9 +365,21 @@ impl Goods {
             origin: origin.clone(),
             ..copy()
         });
+        let descriptions = self.extra_descriptions.iter().map(|description| GoodsItem {
+            description: description.clone(),
+            ..copy()
+        });
         // Cap the number of copies. This never drops goods silently: if the cap is reached, the copies plus `first`
         // exceed `GOODS_ITEMS_MAX`, so `Manifest::check` later rejects the container.
-        dangerous.chain(codes).chain(origins).take(GOODS_ITEMS_MAX).collect()
+        let mut items = Vec::from_iter(
+            dangerous
+                .chain(codes)
+                .chain(origins)
+                .chain(descriptions)
+                .take(GOODS_ITEMS_MAX),
+        );
+        items.insert(0, first);
+        items
     }
 
     /// Returns the item's portion for one of `container_count` containers. Quantities shared by several containers are
@@ -238,9 +394,7 @@ impl Goods {
             placement.packages = placement.packages.max(item.packages);
         }
         GoodsItem {
-            gross_mass_g: placement
-                .gross_mass_g
-                .or(undivided_item.and_then(|item| item.gross_mass_g)),
+            gross_mass_g: placement.gross_mass_g.or(undivided_item.and_then(|_| self.mass_g())),
             net_mass_g: placement.net_mass_g.or(undivided_item.and_then(|item| item.net_mass_g)),
             packages: placement.packages.or(undivided_item.and_then(|item| item.packages)),
             amount: undivided_item.and_then(|item| item.amount.clone()),

@@ -120,6 +120,11 @@ impl<'a> Header<'a> {
         ReadError::Ambiguous { segment, why: reason }
     }
 
+    /// Returns whether the message is an IFCSUM or IFTMCS.
+    pub(super) fn is_forwarding(&self) -> bool {
+        FORWARDING_TYPES.contains(&self.message.type_name())
+    }
+
     pub(super) fn refuse(&mut self, error: ReadError) {
         self.refusal.get_or_insert(error);
     }

@@ -11,8 +11,9 @@ use portcullis_domain::checks::DeclaredValue;
 use portcullis_domain::detail;
 use portcullis_domain::detail::Detail;
 use portcullis_domain::finding::{Finding, FindingCode};
-use portcullis_domain::manifest::{PARTIES_MAX, PartyDetails, PartyRole};
+use portcullis_domain::manifest::{PartyDetails, PartyRole};
 
+use super::long_text::{name_only, party_values};
 use super::references::References;
 use super::segment::{ComponentUsage, Segment};
 use super::{fields, unused};
@@ -23,6 +24,8 @@ use crate::limits::{Budget, ENTRY_OVERHEAD_BYTES};
 /// Maximum number of distinct findings. The first `TextUnread` finding is kept even beyond this limit, because it
 /// blocks the release.
 const DISTINCT_FINDINGS_MAX: usize = 64;
+/// Maximum number of screening-only texts of a container or segment group.
+const SCREENING_TEXTS_MAX: usize = 1_000;
 
 #[derive(Debug, Default)]
 pub(super) struct Notes {
@@ -81,10 +84,18 @@ impl Notes {
 
     /// Records a text for watch-list screening without adding it to the manifest.
     pub(super) fn add_for_screening(&mut self, role: Option<PartyRole>, party: PartyDetails<'_>, field: &str) {
-        let (value, is_complete) = unread::encode_party(party);
-        self.extend((!is_complete).then(|| unread::truncation_finding(field)));
-        self.mark_screened(&value);
-        self.push_screening_text(ScreeningText { role, value });
+        for (piece_role, value) in party_values(role.unwrap_or(PartyRole::Other), party, field, self) {
+            self.mark_screened(&value);
+            self.push_screening_text(ScreeningText {
+                role: role.map(|_| piece_role),
+                value,
+            });
+        }
+    }
+
+    /// Like `add_for_screening`, for text that is not known to be a party.
+    pub(super) fn add_routine_text(&mut self, text: &str) {
+        self.add_for_screening(None, name_only(text), "routine text");
     }
 
     /// Records that a value in the current segment is already covered by a party or screening text.
@@ -99,10 +110,7 @@ impl Notes {
         fields::vessels(segment).for_each(|vessel| self.references.add_vessel(vessel));
         for (element, component, name, usage) in segment.components() {
             let position = (element, component);
-            let party = PartyDetails {
-                name,
-                ..PartyDetails::default()
-            };
+            let party = name_only(name);
             // Handling labels and short remarks such as "PH3" (phosphine) would otherwise be lost.
             let is_label = tag == "HAN" || (tag == "FTX" && element == 3 && !unread::is_prose(name));
             if is_label && !gas_hazards_in(name).is_empty() {
@@ -155,10 +163,10 @@ impl Notes {
     }
 
     pub(super) fn push_screening_text(&mut self, text: ScreeningText) {
-        if self.screening_texts.len() < PARTIES_MAX || self.screening_texts.contains(&text) {
+        if self.screening_texts.len() < SCREENING_TEXTS_MAX || self.screening_texts.contains(&text) {
             self.screening_texts.insert(text);
         } else {
-            let detail = detail!("edifact-too-many-labels", limit = PARTIES_MAX);
+            let detail = detail!("edifact-too-many-labels", limit = SCREENING_TEXTS_MAX);
             self.add_finding(FindingCode::TextUnread, "labels", detail);
         }
     }
@@ -184,14 +192,7 @@ impl Notes {
         if relevance == Relevance::Value && segment.tag() != "LOC" {
             for (_, _, name, usage) in segment.components() {
                 if usage != ComponentUsage::Text && unread::is_phrase(name) {
-                    self.add_for_screening(
-                        None,
-                        PartyDetails {
-                            name,
-                            ..PartyDetails::default()
-                        },
-                        segment.tag(),
-                    );
+                    self.add_routine_text(name);
                 }
             }
         }

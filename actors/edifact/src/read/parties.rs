@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 
 use portcullis_documents::unread;
-use portcullis_domain::manifest::{Party, PartyDetails, PartyRole, Personal};
+use portcullis_domain::manifest::{PARTIES_MAX, Party, PartyDetails, PartyRole, Personal};
 use portcullis_domain::routing::references_in;
 
 use super::fields::{is_code_word, is_smdg_code};
+use super::long_text::{OVERLAP_BYTES, name_only, party_values};
 use super::notes::Notes;
 use super::segment::{Segment, join_lines};
 use crate::error::ReadError;
@@ -99,6 +100,16 @@ pub(super) fn merge_unique<'a>(
             parties.push(party.clone());
         }
     }
+    if parties.len() > PARTIES_MAX {
+        // Long remarks make room for names, and are screened only on arrival.
+        let is_long_remark = |party: &mut Party| {
+            party.role == PartyRole::Other && PartyDetails::parse(identity_text(party)).name.len() > OVERLAP_BYTES
+        };
+        for remark in parties.extract_if(.., is_long_remark) {
+            let value = identity_text(&remark).to_owned();
+            notes.push_screening_text(ScreeningText { role: None, value });
+        }
+    }
     parties.sort_by_key(|party| party.role);
     notes.extend(unread::limit_parties(&mut parties, "NAD"));
     Ok(parties)
@@ -106,18 +117,14 @@ pub(super) fn merge_unique<'a>(
 
 impl PartyCollector<'_> {
     fn push(&mut self, role: PartyRole, party: PartyDetails<'_>, field: &str) {
-        if party.name.is_empty() {
-            return;
+        for (role, value) in party_values(role, party, field, self.notes) {
+            self.notes.mark_screened(&value);
+            let identity = Personal::Open {
+                salt: (self.salt)(),
+                value,
+            };
+            self.list.push(Party { role, identity });
         }
-        let (value, is_complete) = unread::encode_party(party);
-        self.notes
-            .extend((!is_complete).then(|| unread::truncation_finding(field)));
-        self.notes.mark_screened(&value);
-        let identity = Personal::Open {
-            salt: (self.salt)(),
-            value,
-        };
-        self.list.push(Party { role, identity });
     }
 
     /// Adds one component as a party name.
@@ -128,14 +135,7 @@ impl PartyCollector<'_> {
         role: PartyRole,
     ) {
         let name = segment.text(element, component, usize::MAX);
-        self.push(
-            role,
-            PartyDetails {
-                name,
-                ..PartyDetails::default()
-            },
-            segment.tag(),
-        );
+        self.push(role, name_only(name), segment.tag());
     }
 
     /// Adds the party in a NAD segment. The identifier is added first because it identifies the trader. The name is
@@ -195,14 +195,7 @@ impl PartyCollector<'_> {
                 // A contact is often just a first name or a department, so it is screened as plain text, without a
                 // role.
                 let role = Some(role).filter(|_| segment.tag() != "CTA");
-                self.notes.add_for_screening(
-                    role,
-                    PartyDetails {
-                        name,
-                        ..PartyDetails::default()
-                    },
-                    segment.tag(),
-                );
+                self.notes.add_for_screening(role, name_only(name), segment.tag());
             }
         }
         if segment.tag() == "NAD" && (2..9).any(|element| segment.lines(element).any(|line| !line.is_empty())) {
@@ -229,14 +222,7 @@ impl PartyCollector<'_> {
                 let name = &segment.free_text();
                 if unread::is_prose(name) {
                     segment.flag_unused();
-                    self.notes.add_for_screening(
-                        None,
-                        PartyDetails {
-                            name,
-                            ..PartyDetails::default()
-                        },
-                        "FTX",
-                    );
+                    self.notes.add_for_screening(None, name_only(name), "FTX");
                 }
                 return true;
             }
@@ -249,14 +235,7 @@ impl PartyCollector<'_> {
             _ => return false,
         };
         if unread::words(&text).next().is_some() {
-            self.push(
-                PartyRole::Other,
-                PartyDetails {
-                    name: &text,
-                    ..PartyDetails::default()
-                },
-                segment.tag(),
-            );
+            self.push(PartyRole::Other, name_only(&text), segment.tag());
         }
         true
     }

@@ -42,6 +42,8 @@ pub(super) struct Itinerary {
     discharged_elsewhere: Option<String>,
     /// The port of transhipment is local.
     transhipped: bool,
+    /// Another transport leg begins or ends at the local port.
+    other_leg_calls_here: bool,
 }
 
 impl Itinerary {
@@ -57,17 +59,23 @@ impl Itinerary {
         }
     }
 
+    /// Processes a LOC segment of another transport leg. It can keep cargo from being skipped, but gives no direction.
+    pub(super) fn process_other_leg(&mut self, loc: &Segment<'_>, ports: LocalPorts<'_>) {
+        self.other_leg_calls_here |= ports.is_local(&loc.place());
+    }
+
     /// Returns a copy with unspecified values inherited from the enclosing group.
     pub(super) fn with_defaults(&self, outer: &Self) -> Self {
         let states_discharge = self.arrives_here || self.discharged_elsewhere.is_some();
         Self {
             loaded_here: self.loaded_here.or(outer.loaded_here),
+            other_leg_calls_here: self.other_leg_calls_here || (outer.other_leg_calls_here && !states_discharge),
             ..if states_discharge { self } else { outer }.clone()
         }
     }
 
     pub(super) fn includes_local_port(&self) -> bool {
-        self.arrives_here || self.is_export()
+        self.arrives_here || self.other_leg_calls_here || self.is_export()
     }
 
     /// Combines the itineraries of a container's consignments.

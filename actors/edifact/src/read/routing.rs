@@ -63,6 +63,33 @@ impl Route {
             "35" | "113" => 4,
             _ => return,
         };
+        self.set_dispatch(priority, loc);
+    }
+
+    /// Takes the start of the first pre-carriage as the original place of loading.
+    pub(super) fn process_pre_carriage(&mut self, loc: &Segment<'_>) {
+        if matches!(loc.qualifier(), "5" | "6" | "9") && self.dispatch.as_ref().is_none_or(|(known, _)| *known < 2) {
+            self.set_dispatch(2, loc);
+        }
+    }
+
+    /// Takes a port from a LOC segment outside the sea leg, unless it is known already. The sea leg can replace it.
+    pub(super) fn fill_gap(&mut self, loc: &Segment<'_>) {
+        let port = match loc.qualifier() {
+            "11" | "12" => &mut self.discharge,
+            _ => {
+                self.set_dispatch(0, loc);
+                &mut self.loading
+            }
+        };
+        if port.place.is_empty() {
+            port.place = loc.place();
+        } else if port.place != loc.place() {
+            loc.flag_unused();
+        }
+    }
+
+    fn set_dispatch(&mut self, priority: u8, loc: &Segment<'_>) {
         if let Some(country) = country_of(&loc.place())
             && self.dispatch.as_ref().is_none_or(|(known, _)| *known <= priority)
         {
@@ -182,6 +209,19 @@ impl Bills {
             .into_iter()
             .find(|list| !list.is_empty());
         lowest.into_iter().flatten().map(|bill| bill.number.clone())
+    }
+
+    /// Returns the highest-level bill of this group or the enclosing one, which is the one that a carrier lists.
+    pub(super) fn master_above(&self, outer: &Self) -> Option<BillNo> {
+        let levels = [
+            &self.master,
+            &outer.master,
+            &self.plain,
+            &outer.plain,
+            &self.house,
+            &outer.house,
+        ];
+        levels.into_iter().flatten().next().map(|bill| bill.number.clone())
     }
 
     /// Returns the bills that the next bill under the same CNI inherits as its masters.

@@ -16,8 +16,8 @@ use crate::limits::SEGMENT_BYTES_MAX;
 /// Usage is tracked for this many elements per segment and components per element. No release (directory) of EDIFACT
 /// defines that many.
 const TRACKED_POSITIONS: usize = 16;
-/// The length of a line of free text (data element 4440) in the directories before D.99A.
-const FREE_TEXT_LINE_CHARS: usize = 70;
+/// The length of a line of free text (data element 4440) in earlier and later directories.
+const FREE_TEXT_LINE_CHARS: [usize; 2] = [70, 512];
 
 pub(super) struct Segment<'a> {
     /// One-based position in the file, not counting the optional UNA header.
@@ -173,7 +173,7 @@ impl Segment<'_> {
 
     /// Like `free_text`, but does not mark the lines as read.
     pub(super) fn peek_free_text(&self) -> String {
-        join_lines(self.lines(3), &[FREE_TEXT_LINE_CHARS])
+        join_lines(self.lines(3), &FREE_TEXT_LINE_CHARS)
     }
 
     /// Reads the location of a LOC segment, in upper case and without spaces.
@@ -199,32 +199,15 @@ impl Segment<'_> {
     /// Parses the mass of a MEA segment, in grams. Returns `None` if it is absent, zero or invalid; the last two add a
     /// finding.
     pub(super) fn grams(&self, notes: &mut Notes) -> Option<u64> {
-        let (unit, value) = (self.get(2, 0), self.get(2, 1));
-        if value.is_empty() {
-            return None;
-        }
-        let grams = micrograms_per_unit(unit)
-            .zip(parse_millionths(value))
-            .and_then(|(unit, amount)| {
-                u64::try_from((unit * u128::from(amount) + 500_000_000_000) / 1_000_000_000_000).ok()
-            });
-        match grams {
-            Some(0) => notes.add_finding(FindingCode::MassZero, "MEA", detail!("edifact-mass-zero")),
-            Some(_) => {}
-            None => {
-                let detail = detail!(
-                    "edifact-mass-invalid",
-                    input = format!("{:?}", truncate_chars(value, 18)),
-                    unit = format!("{:?}", truncate_chars(unit, 3))
-                );
-                notes.add_finding(
-                    FindingCode::CheckValueUnreadable,
-                    "MEA",
-                    DeclaredValue::Mass.unreadable(value, detail),
-                );
-            }
-        }
-        grams.filter(|grams| *grams > 0)
+        parse_mass("MEA", self.get(2, 0), self.get(2, 1), notes)
+    }
+
+    /// Parses the mass of a CNT (control total) segment, in grams. Senders omit the unit for kilograms, and write zero
+    /// for no total.
+    pub(super) fn total_grams(&self, notes: &mut Notes) -> Option<u64> {
+        let unit = Some(self.get(0, 2)).filter(|unit| !unit.is_empty());
+        let value = Some(self.get(0, 1)).filter(|value| parse_millionths(value) != Some(0))?;
+        parse_mass("CNT", unit.unwrap_or("KGM"), value, notes)
     }
 
     /// Returns whether a MEA segment gives a gross mass (code lists 6311 and 6313) or a weight of unspecified kind.
@@ -270,6 +253,34 @@ impl Segment<'_> {
         }
         numbers
     }
+}
+
+fn parse_mass(field: &'static str, unit: &str, value: &str, notes: &mut Notes) -> Option<u64> {
+    if value.is_empty() {
+        return None;
+    }
+    let grams = micrograms_per_unit(unit)
+        .zip(parse_millionths(value))
+        .and_then(|(unit, amount)| {
+            u64::try_from((unit * u128::from(amount) + 500_000_000_000) / 1_000_000_000_000).ok()
+        });
+    match grams {
+        Some(0) => notes.add_finding(FindingCode::MassZero, field, detail!("edifact-mass-zero")),
+        Some(_) => {}
+        None => {
+            let detail = detail!(
+                "edifact-mass-invalid",
+                input = format!("{:?}", truncate_chars(value, 18)),
+                unit = format!("{:?}", truncate_chars(unit, 3))
+            );
+            notes.add_finding(
+                FindingCode::CheckValueUnreadable,
+                field,
+                DeclaredValue::Mass.unreadable(value, detail),
+            );
+        }
+    }
+    grams.filter(|grams| *grams > 0)
 }
 
 /// Returns the size of a mass unit in micrograms. North American customs use the single-letter codes.

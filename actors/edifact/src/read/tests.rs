@@ -1,3 +1,6 @@
+mod asycuda_elements;
+mod bills;
+mod directory;
 mod forwarding;
 mod fuzz;
 mod injected_identifiers;
@@ -35,6 +38,29 @@ fn message(identifier: &str, body: &str) -> Message {
 
 fn manifest(item: &Item) -> &Manifest {
     item.action.manifest().unwrap()
+}
+
+/// Returns all descriptions of a container's goods.
+fn goods_text(item: &Item) -> String {
+    Vec::from_iter(manifest(item).goods.iter().map(|goods| goods.description.as_str())).join("|")
+}
+
+/// Returns the text of a container that reaches the watch lists as a party or as routine text.
+fn screened_text(message: &Message, item: &Item) -> String {
+    let routine = message
+        .asides
+        .iter()
+        .chain(&item.asides)
+        .map(|text| text.value.as_str());
+    Vec::from_iter(routine.chain(item.action.parties().iter().map(parties::identity_text))).join("|")
+}
+
+/// Returns `length` characters of words. The last four letters are unique to `serial`.
+fn filler(serial: usize, length: usize) -> String {
+    let letter = |place: u32| char::from(b'A' + u8::try_from(serial / 26_usize.pow(place) % 26).unwrap());
+    let word = String::from_iter(['Q', letter(2), letter(1), letter(0)]);
+    let padding = String::from_iter("lorem ipsum ".chars().cycle().take(length.saturating_sub(4)));
+    format!("{padding}{word}")[..length].to_owned()
 }
 
 fn finding_codes(findings: &[Finding]) -> Vec<String> {

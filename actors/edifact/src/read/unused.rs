@@ -23,21 +23,31 @@ pub(super) fn relevance(segment: &Segment<'_>) -> Relevance {
     } else {
         Relevance::Irrelevant
     };
-    if IRRELEVANT_TAGS.contains(&segment.tag()) {
-        return highest;
-    }
-    for (element, component, text, usage) in segment
-        .components()
-        .filter(|(.., usage)| *usage != ComponentUsage::Text)
-    {
-        match component_relevance(segment.tag(), (element, component), text, usage) {
-            Relevance::Text if segment.tag() != "DGS" && is_code_word(segment, (element, component), text) => {}
+    for (_, relevance) in components(segment) {
+        match relevance {
             Relevance::Text => return Relevance::Text,
             Relevance::Value => highest = Relevance::Value,
             Relevance::Irrelevant => {}
         }
     }
     highest
+}
+
+/// Yields the position and relevance of each component that was not copied into the result.
+pub(super) fn components(segment: &Segment<'_>) -> impl Iterator<Item = ((usize, usize), Relevance)> {
+    let tag = segment.tag();
+    let unread = segment
+        .components()
+        .filter(move |(.., usage)| *usage != ComponentUsage::Text && !IRRELEVANT_TAGS.contains(&tag));
+    unread.map(move |(element, component, text, usage)| {
+        let position = (element, component);
+        match component_relevance(tag, position, text, usage) {
+            Relevance::Text if tag != "DGS" && is_code_word(segment, position, text) => {
+                (position, Relevance::Irrelevant)
+            }
+            relevance => (position, relevance),
+        }
+    })
 }
 
 fn component_relevance(tag: &str, position: (usize, usize), text: &str, usage: ComponentUsage) -> Relevance {

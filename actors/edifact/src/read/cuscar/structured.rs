@@ -61,8 +61,8 @@ impl From<ReadError> for StructuredError {
 
 /// Parses a manifest or declaration as one message, using `layout` or, if that is `None`, a built-in layout.
 ///
-/// If a declaration lists no container, its goods are assigned to `container`. `salt` must return random bytes, which
-/// are used to salt party names.
+/// If a declaration lists no container, its goods are assigned to `container`, or else to its bills. `salt` must return
+/// random bytes, which are used to salt party names.
 ///
 /// # Errors
 /// Fails if the file is malformed, incomplete or too large, or if no layout matches it.
@@ -105,7 +105,7 @@ fn choose_layout<'a>(bytes: &[u8], explicit_layout: Option<&'a Layout>) -> Resul
     Err(StructuredError(format!("this is {detected_format}; {advice}")))
 }
 
-fn parse(bytes: &[u8]) -> Result<Node, StructuredError> {
+pub(in crate::read) fn parse(bytes: &[u8]) -> Result<Node, StructuredError> {
     if bytes.len() > BYTES_MAX {
         return Err(StructuredError(format!(
             "the file has more than {} MiB; split it, or save XML as UTF-8 without indentation",
@@ -151,14 +151,9 @@ impl Reader<'_> {
         let mut bills = self.read_bills()?;
         self.check_totals(&bills)?;
         if document.layout.is_declaration() && self.cuscar.equipment.is_empty() {
-            let reason =
-                "the declaration names no container; give its number with --equipment, or equipment_id in the API";
-            let index = self.container_index(container.ok_or_else(|| StructuredError(reason.to_owned()))?.as_str())?;
-            bills
-                .iter_mut()
-                .for_each(|bill| bill.consignment.equipment.extend([index]));
+            self.place_declaration(&mut bills, container)?;
         }
-        let consolidation = Consolidation::link(&mut bills, document.bill_number("master"), &mut self.budget)?;
+        let consolidation = self.link_bills(&mut bills)?;
         for bill in bills {
             self.add_bill(bill)?;
         }
@@ -192,10 +187,12 @@ impl Reader<'_> {
     /// Sets the message's format and the document number that later files use to refer to it.
     fn set_identity(&mut self, digest: Digest) -> Result<(), StructuredError> {
         let Fields { layout, node, .. } = self.document;
+        let mut missing_part = None;
         let key = layout.key.iter().find_map(|paths| {
             let parts = paths.iter().map(|path| path.select(node).first().copied());
             let parts: Vec<&Node> = parts.collect::<Option<_>>()?;
             parts.iter().for_each(|part| part.mark_usage(Usage::Code));
+            missing_part = layout.key[0].get(paths.len()).filter(|_| !layout.is_declaration());
             Some(Vec::from_iter(parts.iter().map(|part| part.text.to_uppercase())).join("/"))
         });
         let Some(key) = key.or_else(|| layout.is_declaration().then(|| digest.to_string())) else {
@@ -227,7 +224,14 @@ impl Reader<'_> {
         message.document_number = number;
         // Derive the sender from the issuer, because one manifest's files may come from several agents and channels.
         message.sender = format!("{prefix}{}", self.document.code("issuer").unwrap_or_default());
-        message.voyage = (!layout.is_declaration()).then_some(key);
+        // An incomplete key would make other files of this voyage look like those of another voyage.
+        message.voyage = (!layout.is_declaration() && missing_part.is_none()).then_some(key);
+        if let Some(element) = missing_part.and_then(|path| path.text.rsplit('/').next()) {
+            let detail = detail!("layout-key-incomplete", element);
+            self.header
+                .notes
+                .add_finding(FindingCode::ElementMissing, "key", detail);
+        }
         self.header.document_name = Some((1, String::new()));
         Ok(())
     }
@@ -316,9 +320,8 @@ impl Reader<'_> {
     /// Returns the index of the container with this number, adding it if it is new. These files have no segments, so
     /// the index plus one is stored as the container's segment position.
     fn container_index(&mut self, raw_number: &str) -> Result<usize, ReadError> {
-        let mut eqd = synthetic_segment("EQD+CN'")?;
-        eqd.position = self.cuscar.equipment.len() + 1;
-        self.cuscar.find_or_add_equipment(raw_number, &eqd, &mut self.budget)
+        self.cuscar
+            .find_or_add_equipment(raw_number, self.cuscar.equipment.len() + 1, &mut self.budget)
     }
 
     /// Reports containers that appear only in unmapped elements as invalid, so that they are not silently dropped.

@@ -49,12 +49,7 @@ fn invalid_message_is_rejected_without_affecting_others() {
         ("CODECO", "BGM+12+M+5'EQD+CN+A1'", "a CODECO needs", 1),
         ("IFTSTA", "BGM+23+M+1'RFF+EQ:A1'EQD+CN+A1'SGP+B2'", "type IFTSTA", 2),
         ("CUSCAR", "BGM+85+M+33'NAD+CN+++ONE'", "must name the containers", 0),
-        (
-            "CUSCAR",
-            "BGM+85+M+4'CNI+1'RFF+BM:B100'GID+1'",
-            "must name the containers",
-            0,
-        ),
+        ("CUSCAR", "BGM+85+M+4'CNI+1'GID+1'", "must name the containers", 0),
         (
             "CUSCAR",
             "BGM+85+M+2'CNI+1'GID+1'CNI+2'GID+1'SGP+A1'",

@@ -134,14 +134,14 @@ fn only_cargo_that_stays_on_board_is_skipped() {
     };
     assert_eq!(
         (parsed.items.len(), parsed.skipped[0].written.as_str()),
-        (6, "EXLU1000058")
+        (7, "EXLU1000058")
     );
     assert_eq!(manifest(&parsed.items[3]).routing.consolidated_bills().count(), 1);
     assert_eq!(
         manifest(&parsed.items[4]).routing.direction,
         Some(Direction::Transhipment)
     );
-    assert_eq!(finding_codes(&parsed.findings), ["ELEMENT_UNUSED bill"]);
+    assert!(parsed.items[6].equipment.is_for_bill() && parsed.findings.is_empty());
     assert_eq!(read_at_port("BDCGP", "bangladesh").unwrap().items.len(), 3);
 }
 
@@ -191,13 +191,19 @@ fn a_placeholder_is_not_announced_as_a_container() {
 }
 
 #[test]
-fn a_declaration_needs_its_items_and_a_container() {
+fn a_declaration_needs_its_items_and_a_container_or_bill() {
     let Some(header) = load_test_file("asycuda-sad/jamaica-header-only.xml") else {
         return;
     };
     assert!(read_with_layout("", header).unwrap_err().contains("0 of 8 goods items"));
     let bytes = load_test_file("asycuda-sad/bill-only.xml").unwrap();
-    assert!(read_with_layout("", &bytes).unwrap_err().contains("--equipment"));
+    assert!(read_with_layout("", &bytes).unwrap().items[0].equipment.is_for_bill());
+    let without_bill = String::from_utf8_lossy(&bytes).replace("Summary_declaration", "Other");
+    assert!(
+        read_with_layout("", without_bill)
+            .unwrap_err()
+            .contains("no container and no bill")
+    );
     let container = EquipmentId::new("EXLU1000084").unwrap();
     let parsed = read_structured(&bytes, None, Some(&container), &ReadOptions::default(), || [7; 16]).unwrap();
     assert_eq!(masses(&parsed.messages[0]), [Some(24_000_000)]);

@@ -70,7 +70,7 @@ fn consignment_mass_is_used_or_reported() {
         (pumps.to_owned(), Some(18_000_000), false),
         (tea_with_mass.repeat(2), Some(18_000_000), false),
         (tea_with_mass.to_owned(), Some(9_000_000), true),
-        (pumps.repeat(2), None, true),
+        (pumps.repeat(2), Some(18_000_000), false),
         (format!("{pumps}RFF+BM:B200'{pumps}"), None, true),
     ] {
         let body = format!("BGM+85+M+9'EQD+CN+A1'CNI+1+X'MEA+AAE+G+KGM:18000'{goods}");
@@ -93,8 +93,7 @@ fn excess_parties_and_truncated_text_are_reported_as_unread() {
     for segments in [
         party_segments(PARTIES_MAX + 1),
         format!("{noise}NAD+CN+++{long}'"),
-        format!("GID+1'FTX+AAA+++{long}'SGP+A1'"),
-        "GID+1'FTX+AAA+++RIFLES'".to_owned(),
+        format!("EQD+CN+A1'FTX+AAA+++{}'", long.repeat(7)),
     ] {
         assert!(has_unread(&consignment(&segments).findings), "{segments}");
     }

@@ -93,6 +93,7 @@ impl<'a> Reader<'a> {
                 elements_in(&layout.container, &mut listings),
                 elements_in(&layout.goods, &mut goods),
             )?;
+            self.read_bill_commodities(&mut bill, fields)?;
             let (notes, listed) = (&mut bill.consignment.notes, bill.consignment.equipment.len());
             if let Some(stated) = fields
                 .parse_count("container_count", notes)
@@ -220,6 +221,21 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
+    /// Reads the commodities that stand beside a bill's goods, rather than inside them.
+    fn read_bill_commodities(&mut self, bill: &mut BillEntry<'a>, fields: Fields<'a>) -> Result<(), ReadError> {
+        let section = &fields.layout.commodity;
+        if section.has("each") && fields.layout.goods.has("each") {
+            let children = fields.node.children.as_ptr_range();
+            for inner in fields.section_elements(section) {
+                if children.contains(&std::ptr::from_ref(inner.node)) {
+                    let commodity = self.goods_entry(bill, inner, &BTreeSet::new())?;
+                    bill.cargo.commodities.push(commodity);
+                }
+            }
+        }
+        Ok(())
+    }
+
     /// Adds the container identified by `number` to `bill`, and returns its index.
     fn add_container(&mut self, bill: &mut BillEntry<'a>, number: Option<&Node>) -> Result<usize, ReadError> {
         let index = self.container_index(number.map_or("", |node| node.text.as_str()))?;
@@ -256,10 +272,10 @@ impl<'a> Reader<'a> {
         {
             equipment.add_seal(truncate_chars(&seal.text, 35).into());
         }
-        if let Some(code) = fields.code("size_type").filter(|code| code.len() == 4) {
+        if !equipment.set_size_type(fields.code("size_type").as_slice()) {
             equipment
-                .size_type
-                .get_or_insert_with(|| code.to_ascii_uppercase().into());
+                .notes
+                .add_finding(FindingCode::ElementUnused, "size_type", detail!("layout-size-unused"));
         }
         let code = fields.code("status").filter(|code| !code.is_empty());
         let status = code.map_or(Some(false), |code| fields.layout.is_empty_status(code));
@@ -371,6 +387,9 @@ impl<'a> Reader<'a> {
                 .notes
                 .add_finding(FindingCode::ElementUnused, "bill", detail);
             return Ok(());
+        }
+        if bill.number.is_some() || self.document.layout.is_declaration() {
+            consignment.shared_mass_g = bill.cargo.goods_mass_g();
         }
         let mut extra_consignments = Vec::new();
         for (index, lines) in bill

@@ -14,6 +14,7 @@ use portcullis_domain::routing::references_in;
 use super::fields::{Fields, finding, one_line};
 use crate::interchange::ScreeningText;
 use crate::layout::{Definition, ROLES};
+use crate::read::long_text::{name_only, party_values};
 use crate::read::notes::Notes;
 
 /// Encoders break Base64 into lines of at least this length.
@@ -32,13 +33,6 @@ pub(super) struct ScreeningCollector<'a> {
     /// tariff descriptions would exceed the limit on texts per container.
     pub(super) common_screening_texts: BTreeSet<ScreeningText>,
     pub(super) unread_containers: BTreeSet<String>,
-}
-
-fn name_only(name: &str) -> PartyDetails<'_> {
-    PartyDetails {
-        name,
-        ..PartyDetails::default()
-    }
 }
 
 impl<'a> ScreeningCollector<'a> {
@@ -75,7 +69,7 @@ impl<'a> ScreeningCollector<'a> {
             remarks.extend(&node.children);
             let is_new = node.usage.replace(Usage::Complete) != Usage::Complete;
             if is_new && (node.text.chars().filter(|c| c.is_alphanumeric()).count() > 2 || !node.text.is_ascii()) {
-                list.extend(self.salted_party(PartyRole::Other, name_only(&one_line(&node.text)), notes));
+                list.extend(self.salted_parties(PartyRole::Other, name_only(&one_line(&node.text)), notes));
             }
         }
     }
@@ -85,7 +79,7 @@ impl<'a> ScreeningCollector<'a> {
         fields.node.mark_usage(Usage::Complete);
         let codes = fields.marked_nodes("code", Usage::Complete);
         for code in &codes {
-            list.extend(self.salted_party(role, name_only(&one_line(&code.text)), notes));
+            list.extend(self.salted_parties(role, name_only(&one_line(&code.text)), notes));
         }
         let lines = format!("{}\n{}", fields.node.text, fields.text("name"));
         let (name, rest) = lines.trim().split_once(['\n', '\r']).unwrap_or((lines.trim(), ""));
@@ -103,10 +97,10 @@ impl<'a> ScreeningCollector<'a> {
                 country: &country,
             },
         };
-        list.extend(self.salted_party(role, details, notes));
+        list.extend(self.salted_parties(role, details, notes));
         // Further lines may be the address or the rest of the name.
         if !rest.is_empty() {
-            list.extend(self.salted_party(PartyRole::Other, name_only(&one_line(&lines)), notes));
+            list.extend(self.salted_parties(PartyRole::Other, name_only(&one_line(&lines)), notes));
         }
         if name.is_empty() && !codes.is_empty() && !matches!(role, PartyRole::Carrier | PartyRole::Agent) {
             notes.push(finding(
@@ -129,18 +123,19 @@ impl<'a> ScreeningCollector<'a> {
         }
     }
 
-    fn salted_party(&mut self, role: PartyRole, details: PartyDetails<'_>, notes: &mut Notes) -> Option<Party> {
-        if details.name.is_empty() {
-            return None;
-        }
-        let (value, is_complete) = unread::encode_party(details);
-        notes.extend((!is_complete).then(|| unread::truncation_finding("party")));
-        self.names.insert(PartyDetails::parse(&value).name.to_owned());
-        let salt = *self.salts.entry(value.clone()).or_insert_with(self.salt);
-        Some(Party {
-            role,
-            identity: Personal::Open { salt, value },
-        })
+    fn salted_parties(&mut self, role: PartyRole, details: PartyDetails<'_>, notes: &mut Notes) -> Vec<Party> {
+        let salted = |(role, value): (PartyRole, String)| {
+            self.names.insert(PartyDetails::parse(&value).name.to_owned());
+            let salt = *self.salts.entry(value.clone()).or_insert_with(self.salt);
+            Party {
+                role,
+                identity: Personal::Open { salt, value },
+            }
+        };
+        party_values(role, details, "party", notes)
+            .into_iter()
+            .map(salted)
+            .collect()
     }
 
     /// Screens or reports all text in `node` and its descendants that has not been fully used.
@@ -177,13 +172,13 @@ impl<'a> ScreeningCollector<'a> {
 
     fn screen_text(&mut self, text: &str, notes: &mut Notes) {
         if unread::is_prose(text) {
-            let (value, is_complete) = unread::encode_party(name_only(&one_line(text)));
-            notes.extend((!is_complete).then(|| unread::truncation_finding("routine text")));
-            let screening_text = ScreeningText { role: None, value };
-            if self.layout.is_declaration() {
-                self.common_screening_texts.insert(screening_text);
-            } else {
-                notes.push_screening_text(screening_text);
+            for (_, value) in party_values(PartyRole::Other, name_only(&one_line(text)), "routine text", notes) {
+                let screening_text = ScreeningText { role: None, value };
+                if self.layout.is_declaration() {
+                    self.common_screening_texts.insert(screening_text);
+                } else {
+                    notes.push_screening_text(screening_text);
+                }
             }
         } else if text.len() > TEXT_MAX {
             notes.push(unread::truncation_finding("routine text"));
