@@ -56,6 +56,7 @@ pub use schema::cluster::{ClusterSection, Peer};
 pub use schema::costs::CostsSection;
 pub use schema::goods::GoodsSection;
 pub use schema::limits::LimitsSection;
+pub use schema::lists::ListsSection;
 pub use schema::liveness::LivenessSection;
 pub use schema::log::{LogFormat, LogSection};
 pub use schema::login::{LoginSection, ProviderSection};

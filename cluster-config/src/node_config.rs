@@ -11,6 +11,7 @@ use crate::schema::cluster::{ClusterSection, Peer};
 use crate::schema::costs::CostsSection;
 use crate::schema::goods::GoodsSection;
 use crate::schema::limits::LimitsSection;
+use crate::schema::lists::ListsSection;
 use crate::schema::liveness::LivenessSection;
 use crate::schema::log::LogSection;
 use crate::schema::login::LoginSection;
@@ -56,6 +57,8 @@ pub struct NodeConfig {
     pub archive: Option<ArchiveSection>,
     /// The port's cost rates.
     pub costs: CostsSection,
+    /// The office's code page and date order.
+    pub lists: ListsSection,
     /// The port's shifts.
     pub shifts: ShiftsSection,
     /// The time limits after which a visit is overdue.

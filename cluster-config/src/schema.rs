@@ -12,6 +12,7 @@ pub(crate) mod costs;
 pub(crate) mod goods;
 pub(crate) mod lanes;
 pub(crate) mod limits;
+pub(crate) mod lists;
 pub(crate) mod liveness;
 pub(crate) mod log;
 pub(crate) mod login;
@@ -46,6 +47,7 @@ pub(crate) static ROOT_TABLE: Table = Table {
         table("login", &login::LOGIN),
         table("archive", &archive::ARCHIVE),
         table("costs", &costs::COSTS),
+        table("lists", &lists::LISTS),
         table("shifts", &shifts::SHIFTS),
         table("visits", &visits::VISITS),
         table("goods", &goods::GOODS),

@@ -12,6 +12,7 @@ use crate::schema::costs::CostsSection;
 use crate::schema::goods::GoodsSection;
 use crate::schema::lanes::LaneShape;
 use crate::schema::limits::LimitsShape;
+use crate::schema::lists::ListsSection;
 use crate::schema::liveness::LivenessShape;
 use crate::schema::log::LogShape;
 use crate::schema::login::LoginShape;
@@ -55,6 +56,8 @@ pub(crate) struct ConfigShape {
     pub(crate) witnesses: Vec<WitnessShape>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) partners: Vec<PartnerSection>,
+    #[serde(default, skip_serializing_if = "ListsSection::is_default")]
+    pub(crate) lists: ListsSection,
     #[serde(skip_serializing_if = "ShiftsSection::is_default")]
     pub(crate) shifts: ShiftsSection,
     #[serde(skip_serializing_if = "VisitsSection::is_default")]
@@ -107,6 +110,7 @@ impl From<&NodeConfig> for ConfigShape {
             model_servers,
             witnesses,
             partners,
+            lists,
             shifts,
             visits,
             goods,
@@ -133,6 +137,7 @@ impl From<&NodeConfig> for ConfigShape {
             model_servers: model_servers.iter().map(ModelServerShape::from).collect(),
             witnesses: witnesses.iter().map(WitnessShape::from).collect(),
             partners: partners.clone(),
+            lists: lists.clone(),
             shifts: *shifts,
             visits: *visits,
             goods: goods.clone(),

@@ -69,6 +69,7 @@ pub(crate) fn validate(raw: ConfigShape, settings: &[Setting]) -> Result<NodeCon
             model_servers,
             witnesses,
             partners: raw.partners,
+            lists: raw.lists,
             shifts: raw.shifts,
             visits: raw.visits,
             goods: raw.goods,

@@ -23,7 +23,7 @@ pub(crate) const WEB_CERTIFICATE: &str = "web.pem";
 const SETTINGS_FILE: &str = "setup.toml";
 /// Sections of `node.toml` that a new node inherits. They must be the same on all nodes, and refer to no files or
 /// credentials.
-const SHARED_SECTIONS: [&str; 6] = ["clock", "costs", "liveness", "raft", "shifts", "visits"];
+const SHARED_SECTIONS: [&str; 7] = ["clock", "costs", "lists", "liveness", "raft", "shifts", "visits"];
 
 /// The name and certificate file of one of the installation's identities.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -5,6 +5,8 @@
 
 use std::borrow::Cow;
 
+const ARABIC_DECIMAL_MARK: char = '\u{66b}';
+
 /// The decimal separator.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DecimalMark {
@@ -23,10 +25,29 @@ pub enum DecimalError {
     Ambiguous,
 }
 
+/// Converts Arabic-Indic, Persian and full-width digits and the Arabic comma to ASCII, and drops the invisible marks
+/// that set the direction of writing.
+pub fn ascii_digits(text: &str) -> Cow<'_, str> {
+    let convert = |c: char| match c {
+        '\u{660}'..='\u{669}' | '\u{6f0}'..='\u{6f9}' | '\u{ff10}'..='\u{ff19}' => {
+            char::from_digit(u32::from(c) % 16, 10)
+        }
+        '\u{60c}' => Some(','),
+        '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}' => None,
+        _ => Some(c),
+    };
+    if text.is_ascii() {
+        text.into()
+    } else {
+        text.chars().filter_map(convert).collect()
+    }
+}
+
 /// Infers the decimal mark from `text` alone: a comma for `12,5`, a point for `1,234.5`, and `None` for `1,234` or
 /// `12`.
 pub fn infer_mark(text: &str) -> Option<DecimalMark> {
-    let text = strip_grouping(text)?;
+    let text = ascii_digits(text);
+    let text = strip_grouping(&text).filter(|text| !text.contains(ARABIC_DECIMAL_MARK))?;
     let marks: Vec<(usize, char)> = text.char_indices().filter(|(_, c)| matches!(c, '.' | ',')).collect();
     let same_mark = |mark: char| {
         if mark == ',' {
@@ -63,6 +84,19 @@ pub fn infer_mark(text: &str) -> Option<DecimalMark> {
 /// # Errors
 /// Fails with [`DecimalError`] if the separators are malformed, ambiguous or contradict `mark`.
 pub fn normalize_decimal(text: &str, mark: Option<DecimalMark>) -> Result<Cow<'_, str>, DecimalError> {
+    if text.is_ascii() {
+        return normalize_separators(text, mark);
+    }
+    // The Arabic decimal mark never separates thousands.
+    let mark = text
+        .contains(ARABIC_DECIMAL_MARK)
+        .then_some(DecimalMark::Point)
+        .or(mark);
+    let text = ascii_digits(text).replace(ARABIC_DECIMAL_MARK, ".");
+    Ok(normalize_separators(&text, mark)?.into_owned().into())
+}
+
+fn normalize_separators(text: &str, mark: Option<DecimalMark>) -> Result<Cow<'_, str>, DecimalError> {
     let text = text.trim();
     let is_plain = |c: char| c.is_ascii_digit() || matches!(c, '-' | '+' | 'e' | 'E');
     if text.chars().all(is_plain) || (mark == Some(DecimalMark::Point) && text.chars().all(|c| is_plain(c) || c == '.'))
@@ -98,10 +132,15 @@ pub fn normalize_decimal(text: &str, mark: Option<DecimalMark>) -> Result<Cow<'_
     .into())
 }
 
-/// Removes spaces and apostrophes used as thousands separators. Returns `None` if they occur anywhere else.
+/// Removes spaces, apostrophes and Arabic marks between thousands. Returns `None` if they occur anywhere else.
 fn strip_grouping(text: &str) -> Option<Cow<'_, str>> {
     let text = text.trim();
-    let is_separator = |c: char| matches!(c, ' ' | '\u{a0}' | '\u{2009}' | '\u{202f}' | '\'' | '\u{2019}');
+    let is_separator = |c: char| {
+        matches!(
+            c,
+            ' ' | '\u{a0}' | '\u{2009}' | '\u{202f}' | '\'' | '\u{2019}' | '\u{66c}'
+        )
+    };
     if !text.contains(is_separator) {
         return Some(Cow::Borrowed(text));
     }
@@ -140,6 +179,11 @@ mod tests {
             ("1 234,5", "1234.5"),
             ("1\u{202f}234\u{a0}567", "1234567"),
             ("12'345.60", "12345.60"),
+            ("١٩٢٠٠", "19200"),
+            ("\u{200f}۱۹٬۲۰۰", "19200"),
+            ("١٩٫٢٠٠", "19.200"),
+            ("١٬٢٣٤٫٥", "1234.5"),
+            ("١٢،٥", "12.5"),
             ("1.5e3", "1.5e3"),
             ("1234,567", "1234.567"),
         ] {

@@ -32,6 +32,7 @@ pub mod tare;
 mod test_identifiers;
 pub mod tree;
 pub mod unread;
+mod vocabulary;
 pub mod xml;
 
 pub use salvage::container_numbers;

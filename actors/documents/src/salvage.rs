@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use encoding_rs::UTF_8;
 use portcullis_domain::equipment::EquipmentId;
 
+use crate::decimal::ascii_digits;
 use crate::table;
 
 /// Maximum number of container numbers returned per file.
@@ -34,6 +35,20 @@ pub fn container_numbers(bytes: &[u8]) -> Vec<EquipmentId> {
     Vec::from_iter(found)
 }
 
+/// Returns the container numbers in `text` that are not part of a longer word, sorted. A tenth of all bill numbers such as
+/// `EXLU2600123456` start with a valid container number.
+pub(crate) fn whole_container_numbers(text: &str) -> Vec<EquipmentId> {
+    let text = to_ascii(text.as_bytes()).into_bytes();
+    let starts = (0..text.len())
+        .filter(|at| text[*at].is_ascii_alphabetic() && !text[..*at].last().is_some_and(u8::is_ascii_alphanumeric));
+    let whole = starts.filter_map(|start| number_at(&text, start)).filter(|(_, end)| {
+        let suffix = text[*end..].split(|byte| !byte.is_ascii_alphanumeric()).next();
+        // A size and type code such as 45G1 may follow directly.
+        matches!(suffix, Some([] | [b'2' | b'4', b'0'..=b'9', b'A'..=b'Z', _]))
+    });
+    Vec::from_iter(BTreeSet::from_iter(whole.map(|(id, _)| id)))
+}
+
 /// Converts bytes to ASCII. Dropping NUL bytes makes UTF-16 and UTF-32 text searchable, even inside a binary file.
 fn to_ascii(bytes: &[u8]) -> String {
     let to_ascii_char = |c: char| match c {
@@ -41,7 +56,10 @@ fn to_ascii(bytes: &[u8]) -> String {
         '\u{ff01}'..='\u{ff5e}' => char::from_u32(u32::from(c) - 0xfee0),
         _ => Some(if c.is_ascii() { c } else { ' ' }),
     };
-    UTF_8.decode(bytes).0.chars().filter_map(to_ascii_char).collect()
+    ascii_digits(&UTF_8.decode(bytes).0)
+        .chars()
+        .filter_map(to_ascii_char)
+        .collect()
 }
 
 fn from_ebcdic(byte: u8) -> u8 {
@@ -81,7 +99,7 @@ fn strip_markup(text: &str) -> String {
 
 fn scan(text: &[u8], found: &mut BTreeSet<EquipmentId>) {
     let starts = (0..text.len()).filter(|offset| text[*offset].is_ascii_alphabetic());
-    for id in starts.filter_map(|offset| number_at(text, offset)) {
+    for (id, _) in starts.filter_map(|offset| number_at(text, offset)) {
         if found.len() == NUMBERS_MAX {
             return;
         }
@@ -89,7 +107,8 @@ fn scan(text: &[u8], found: &mut BTreeSet<EquipmentId>) {
     }
 }
 
-fn number_at(text: &[u8], start: usize) -> Option<EquipmentId> {
+/// Returns the number that begins at `start`, and the offset of its end.
+fn number_at(text: &[u8], start: usize) -> Option<(EquipmentId, usize)> {
     let (mut number, mut offset) = ([0; 11], start);
     let mut is_well_delimited = !text[..start].last().is_some_and(u8::is_ascii_alphabetic);
     for (index, slot) in number.iter_mut().enumerate() {
@@ -113,7 +132,7 @@ fn number_at(text: &[u8], start: usize) -> Option<EquipmentId> {
     let has_category_letter = b"UJZ".contains(&number[3]);
     ((is_well_delimited && has_category_letter)
         || ((is_well_delimited || has_category_letter) && id.findings().is_empty()))
-    .then_some(id)
+    .then_some((id, offset))
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! Reads tables from Excel workbooks or from UTF-8 or UTF-16 text delimited by commas, semicolons or tabs. Accepts a
+//! Reads tables from Excel workbooks or from text delimited by commas, semicolons, tabs or bars. Accepts a
 //! title above the header, columns in any order, and a decimal point or comma.
 //!
 //! Columns are located by name, and the separator or sheet that yields those names is selected. An ambiguous number
@@ -6,24 +6,30 @@
 #![allow(clippy::missing_errors_doc, reason = "the errors describe themselves")]
 
 mod annotations;
+pub(crate) mod dates;
+pub mod devices;
 mod header;
+mod locale;
 mod picture;
 mod sheet;
+mod split;
 #[cfg(test)]
 pub(crate) mod test_workbook;
+mod totals;
 mod workbook;
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use crate::decimal::{DecimalError, DecimalMark, infer_mark, normalize_decimal};
-use crate::file_type;
-use portcullis_domain::text_file::{self, TextDecodeError};
+use crate::decimal::{DecimalError, DecimalMark, ascii_digits, infer_mark, normalize_decimal};
+use portcullis_domain::text_file::TextDecodeError;
 use thiserror::Error;
 use unicode_normalization::UnicodeNormalization as _;
 
 use self::header::{Header, normalize_name};
-pub(crate) use self::sheet::{Sheet, no_header_error, read_sheets};
+pub use self::locale::Locale;
+pub(crate) use self::sheet::{Sheet, no_header_error};
+pub use self::totals::RunningSum;
 pub(crate) use self::workbook::inflate_parts;
 
 /// Candidate column separators, with their names for error messages.
@@ -113,9 +119,32 @@ pub enum TableError {
         "the sheets {0:?} and {1:?} both have the columns, and only one table is read; remove one, even if it is hidden, or join them"
     )]
     Sheets(String, String),
+    /// The text is neither Unicode nor plausible in the office's code page.
+    #[error(
+        "line {line}: the file is not UTF-8 and does not look like {tried}; save it as UTF-8 or .xlsx, or name its code \
+         page, such as windows-1256, in the setting lists.code_page (for a dry run, --code-page)"
+    )]
+    CodePage {
+        /// The first line that is not UTF-8.
+        line: usize,
+        /// The office's code page, or the default.
+        tried: &'static str,
+    },
+    /// The table has too many rows or columns.
+    #[error("the list has more than {limit} {what}; split it")]
+    Limit {
+        /// The quantity that exceeds the limit.
+        what: &'static str,
+        /// The limit.
+        limit: usize,
+    },
 }
 
 impl TableError {
+    fn check_limit(count: usize, limit: usize, what: &'static str) -> Result<(), Self> {
+        (count <= limit).then_some(()).ok_or(Self::Limit { what, limit })
+    }
+
     /// Creates a `Length` error. Set `suspect_decimal_comma` if a decimal comma may have been mistaken for a column
     /// separator.
     pub(crate) fn row_length_mismatch(line: u64, found: usize, expected: usize, suspect_decimal_comma: bool) -> Self {
@@ -166,94 +195,63 @@ pub struct Row<'t> {
 impl Table {
     /// Reads a table that has at least the `required` columns.
     pub fn read(bytes: &[u8], required: &[&str]) -> Result<Self, TableError> {
-        match file_type::detect(bytes) {
-            Some(file_type::EXCEL_WORKBOOK) => Self::from_workbook(bytes, required),
-            Some(file_type::CSV_TABLE) | None => Self::from_text(bytes, required),
-            // Try parsing anyway: a title line may resemble another format's signature.
-            Some(other) => Self::from_text(bytes, required).map_err(|error| match error {
-                TableError::Text(_) | TableError::Header { .. } | TableError::Column { .. } => {
-                    TableError::FileType(other)
-                }
-                error => error,
-            }),
-        }
+        Self::read_in(bytes, required, Locale::default())
     }
 
-    fn from_workbook(bytes: &[u8], required: &[&str]) -> Result<Self, TableError> {
-        let mut sheets = workbook::read_sheets(bytes)?;
-        let candidates = sheets.iter().map(|sheet| sheet.rows.iter().cloned()).enumerate();
-        let Some((sheet_index, header)) = Header::find(candidates, required) else {
-            let first = sheets
-                .iter()
-                .flat_map(|sheet| &sheet.rows)
-                .take(1)
-                .flat_map(|(_, row)| row);
-            return Err(header::not_found_error(required, &Vec::from_iter(first).join(", ")));
-        };
-        let mut sheet = sheets.swap_remove(sheet_index);
+    /// Like [`Self::read`], in an office's code page.
+    pub(crate) fn read_in(bytes: &[u8], required: &[&str], locale: Locale) -> Result<Self, TableError> {
+        let score = |sheet: &Sheet| Header::find(sheet, required).map_or(0, |header| header.match_count);
+        Self::from_sheets(bytes, Sheet::read_all(bytes, locale, usize::MAX, score)?, required)
+    }
+
+    /// Selects the table with the `required` columns among the sheets of the file `bytes`.
+    pub(crate) fn from_sheets(bytes: &[u8], mut sheets: Vec<Sheet>, required: &[&str]) -> Result<Self, TableError> {
+        let headers = (0..sheets.len())
+            .rev()
+            .filter_map(|index| Some((index, Header::find(&sheets[index], required)?)));
+        let best = headers.max_by_key(|(_, header)| header.match_count);
+        let (index, header) = best.ok_or_else(|| no_header_error(bytes, &sheets, required))?;
+        let mut sheet = sheets.swap_remove(index);
         if let Some(missing) = header.describe_missing_columns(required) {
-            return Err(TableError::SheetColumn {
-                sheet: excerpt(&sheet.name),
-                line: header.line,
-                missing,
-                found: header.display_names(),
-            });
+            let (line, found) = (header.line, header.display_names());
+            let error = match SEPARATORS.into_iter().find(|(byte, _)| sheet.separator == Some(*byte)) {
+                Some((_, separator)) => TableError::Column {
+                    line,
+                    missing,
+                    separator,
+                    found,
+                },
+                None => TableError::SheetColumn {
+                    sheet: excerpt(&sheet.name),
+                    line,
+                    missing,
+                    found,
+                },
+            };
+            return Err(sheet::file_type_error(bytes).unwrap_or(error));
         }
-        let has_columns = |other: &&Sheet| {
-            let found = Header::find([((), other.rows.iter().cloned())].into_iter(), required);
-            found.is_some_and(|((), header)| header.describe_missing_columns(required).is_none())
-        };
+        let has_columns =
+            |other: &&Sheet| Header::find(other, required).is_some_and(|found| found.match_count == required.len());
         if let Some(other) = sheets.iter().find(has_columns) {
             return Err(TableError::Sheets(excerpt(&sheet.name), excerpt(&other.name)));
         }
-        Ok(Self {
-            rows: sheet.rows.split_off(header.row + 1),
-            header: header.names,
-            separator: None,
-            decimal_mark: None,
-        })
-    }
-
-    fn from_text(bytes: &[u8], required: &[&str]) -> Result<Self, TableError> {
-        let text = text_file::decode(bytes)?;
-        let candidates = SEPARATORS.into_iter().map(|separator| {
-            let rows = reader(&text, separator.0).into_records().map_while(Result::ok);
-            (separator, rows.map(|row| (line_of(&row), row)))
-        });
-        let ((separator, separator_name), header) = Header::find(candidates, required)
-            .ok_or_else(|| header::not_found_error(required, text.lines().next().unwrap_or_default()))?;
-        if let Some(missing) = header.describe_missing_columns(required) {
-            return Err(TableError::Column {
-                line: header.line,
-                missing,
-                separator: separator_name,
-                found: header.display_names(),
-            });
-        }
-        let mut reader = reader(&text, separator);
-        let mut rows = Vec::new();
-        let columns = header.names.len();
-        for row in reader.records().skip(header.row + 1) {
-            let row = row.map_err(|error| TableError::Quotes(error.to_string()))?;
-            if row.iter().all(|cell| cell.trim().is_empty()) {
-                continue;
-            }
-            let line = line_of(&row);
+        let (rows, columns) = (sheet.rows.split_off(header.row + 1), header.names.len());
+        for (line, row) in rows.iter().filter(|_| sheet.separator.is_some()) {
             let has_extra_cells = row.iter().skip(columns).any(|cell| !cell.trim().is_empty());
             if row.len() < columns || has_extra_cells {
+                let suspect_decimal_comma = has_extra_cells && sheet.separator == Some(b',');
                 return Err(TableError::row_length_mismatch(
-                    line,
+                    *line,
                     row.len(),
                     columns,
-                    has_extra_cells && separator == b',',
+                    suspect_decimal_comma,
                 ));
             }
-            rows.push((line, row));
         }
         Ok(Self {
             header: header.names,
             rows,
-            separator: Some(separator),
+            separator: sheet.separator,
             decimal_mark: None,
         })
     }
@@ -340,7 +338,7 @@ impl<'t> Row<'t> {
 /// Normalises `text` as described for [`Row::code`].
 pub(crate) fn normalize_code(text: &str) -> Cow<'_, str> {
     if !text.is_ascii() {
-        return Cow::Owned(text.nfkc().collect::<String>().trim().to_owned());
+        return Cow::Owned(ascii_digits(text).nfkc().collect::<String>().trim().to_owned());
     }
     let is_digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     match text.split_once(['.', ',']) {
@@ -370,18 +368,6 @@ pub(crate) fn decimal_mark(
     }
 }
 
-fn line_of(row: &csv::StringRecord) -> u64 {
-    row.position().map_or(0, csv::Position::line)
-}
-
-fn reader(text: &str, separator: u8) -> csv::Reader<&[u8]> {
-    csv::ReaderBuilder::new()
-        .delimiter(separator)
-        .has_headers(false)
-        .flexible(true)
-        .from_reader(text.as_bytes())
-}
-
 /// Truncates a cell for an error message.
 pub fn excerpt(text: &str) -> String {
     text.chars().take(40).collect()
@@ -392,117 +378,4 @@ pub fn excerpt(text: &str) -> String {
 pub use self::{CellLocation as Place, excerpt as shortened};
 
 #[cfg(test)]
-mod tests {
-    use proptest::prelude::*;
-
-    use super::*;
-
-    const COLUMNS: [&str; 3] = ["Name", "Net Mass", "Price"];
-
-    /// Parses a table into (name, mass, price) rows.
-    fn cells(bytes: &[u8]) -> Result<Vec<(String, f64, f64)>, TableError> {
-        let mut table = Table::read(bytes, &COLUMNS)?;
-        let indices = COLUMNS.map(|name| table.column(name).unwrap());
-        table.infer_decimal_mark([indices[1], indices[2]].into_iter())?;
-        let row = |row: Row<'_>| {
-            (
-                row.code(indices[0]).into_owned(),
-                row.number(indices[1]).unwrap(),
-                row.number(indices[2]).unwrap(),
-            )
-        };
-        Ok(table.rows().map(row).collect())
-    }
-
-    #[test]
-    fn export_variants_parse_to_the_same_table() {
-        let clean = "Name,Net Mass,Price\nCafé,1234.5,6.5\nBE,2,0\n";
-        let expected = vec![("Café".to_owned(), 1_234.5, 6.5), ("BE".to_owned(), 2.0, 0.0)];
-        assert_eq!(cells(clean.as_bytes()).unwrap(), expected);
-        let utf16: Vec<u8> = "\u{feff}Name\tNet Mass\tPrice\r\nCafé\t1234,5\t6,5\r\nBE\t2\t0\r\n"
-            .encode_utf16()
-            .flat_map(u16::to_le_bytes)
-            .collect();
-        let texts = [
-            "\u{feff}Name;Net Mass;Price\r\nCafé;1234,5;6,5\r\nBE;2;0\r\n",
-            "Price;Remark;Net Mass;NAME\n6.5;x;1234.5;Cafe\u{301}\n0;;2.0;BE\n",
-            "sep=;\nname ;net_mass;price;\nCafé;1.234,5;6,5;\n;;;\n   \nBE;2;0;\n",
-            "Export of 31 May,,\n,,\n\"Name\",\"Net Mass\",\"Price\"\n\"Café\",\"1,234.5\",\"6.5\"\nBE,2,0\n,,\n",
-            "Name|Net Mass|Price\rCafé|1234.5|6.5\rBE|2|0",
-            " Name, Net Mass, Price\n Café, 1234.5, 6.5\n BE, 2, 0",
-            "Name;Net Mass;Price\nCafé;1\u{a0}234,5;6,5\nＢＥ;2;0",
-        ];
-        for bytes in texts.iter().map(|text| text.as_bytes()).chain([utf16.as_slice()]) {
-            let found = cells(bytes).unwrap_or_else(|error| panic!("{}: {error}", String::from_utf8_lossy(bytes)));
-            assert_eq!(found, expected, "{}", String::from_utf8_lossy(bytes));
-        }
-    }
-
-    #[test]
-    fn code_strips_zero_fraction() {
-        let table = Table::read(b"Code\n11.0\n1.5\n00012\nA.0\n0.0\n", &["Code"]).unwrap();
-        let codes: Vec<_> = table.rows().map(|row| row.code(0).into_owned()).collect();
-        assert_eq!(codes, ["11", "1.5", "00012", "A.0", "0"]);
-    }
-
-    #[test]
-    fn errors_explain_the_cause() {
-        let message = |text: &str| cells(text.as_bytes()).unwrap_err().to_string();
-        assert_eq!(
-            message("Name;Net Mass\nA;1\n"),
-            "line 1: there is no column \"Price\"; the columns, separated by semicolons, are Name, Net Mass"
-        );
-        assert!(message("a,b\n1,2\n").contains("no header with the columns \"Name\", \"Net Mass\", \"Price\""));
-        assert!(message("").contains("the first line is \"\""));
-        assert!(message("Name,Net Mass,Price\nA,1,5,2\n").contains("line 2 has 4 values"));
-        assert!(message("Name,Net Mass,Price\nA,1,5,2\n").contains("decimal comma need semicolons"));
-        assert!(message("Name,Net Mass,Price\nA,1\n").contains("line 2 has 2 values and the header has 3"));
-        let mixed_marks = message("Name;Net Mass;Price\nA;1.5;2\nB;1;2,5\n");
-        assert!(
-            mixed_marks.contains("\"1.5\" has a decimal point, but \"2,5\" in line 3"),
-            "{mixed_marks}"
-        );
-        let mut latin1 = b"Name,Net Mass,Price\nCaf".to_vec();
-        latin1.extend(b"\xe9,1,2\n");
-        assert!(cells(&latin1).unwrap_err().to_string().contains("line 2: byte 0xe9"));
-    }
-
-    #[test]
-    fn error_identifies_wrong_file_type() {
-        for (bytes, name) in [
-            (&b"%PDF-1.7\n%\xe2\xe3"[..], "a PDF document"),
-            (b"[\n {\"Name\": 1}]", "JSON"),
-            (b"UNB+UNOA:2+A+B'", "an EDIFACT interchange"),
-        ] {
-            assert_eq!(cells(bytes), Err(TableError::FileType(name)));
-        }
-    }
-
-    proptest! {
-        #[test]
-        fn arbitrary_tables_never_panic(text in "(Name|Net Mass|Price|[,;\t|]|[.,][0-9]{3}|[0-9]{1,4}|\"|\r?\n|sep=|\u{a0}|é){0,40}", is_utf16: bool) {
-            let bytes: Vec<u8> = match is_utf16 {
-                true => text.encode_utf16().flat_map(u16::to_le_bytes).collect(),
-                false => text.into_bytes(),
-            };
-            if let Ok(mut table) = Table::read(&bytes, &["Name"]) {
-                let _ = table.infer_decimal_mark(0..2);
-                for row in table.rows() {
-                    let _ = (row.code(0), row.number(1), row.cell_location(5));
-                }
-            }
-        }
-    }
-
-    #[test]
-    fn ambiguous_number_is_not_guessed() {
-        let table = |text: &str| {
-            let mut table = Table::read(text.as_bytes(), &["Mass"]).unwrap();
-            table.infer_decimal_mark(std::iter::once(0)).unwrap();
-            table.rows().map(|row| row.number(0)).collect::<Vec<_>>()
-        };
-        assert_eq!(table("Mass;X\n1.234;\n"), [Err(DecimalError::Ambiguous)]);
-        assert_eq!(table("Mass;X\n1.234;\n6,5;\n"), [Ok(1_234.0), Ok(6.5)]);
-        assert_eq!(table("Mass,X\n1.234,\n"), [Ok(1.234)]);
-    }
-}
+mod tests;

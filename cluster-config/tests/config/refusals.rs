@@ -70,7 +70,7 @@ fn unknown_table_error_suggests_closest_table() {
     assert_eq!(
         problem_with_minimal("[raff]\nheartbeat_ms = 100\n"),
         "node.toml:3:2: raff: unknown table; did you mean raft? \
-         Valid keys in the file: cluster, node, raft, liveness, limits, clock, log, telemetry, tls, access, login, archive, costs, shifts, visits, goods, webhooks, \
+         Valid keys in the file: cluster, node, raft, liveness, limits, clock, log, telemetry, tls, access, login, archive, costs, lists, shifts, visits, goods, webhooks, \
          model_servers, partners, witnesses, lanes"
     );
 }

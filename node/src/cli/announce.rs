@@ -8,14 +8,16 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use portcullis_client::channel::error_chain;
+use portcullis_config::ListsSection;
 use portcullis_detectors::container_list::Mapping;
 use portcullis_detectors::declaration::{self, Declaration, DeclarationError, DeclaredContainer};
+use portcullis_detectors::table::Locale;
 use portcullis_domain::codec::to_bytes;
 use portcullis_domain::detail::legacy;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::{Digest, RequestId, TerminalId, Timestamp};
-use portcullis_domain::manifest::{Announcement, GoodsItem, Manifest, TEXT_MAX};
+use portcullis_domain::manifest::{Announcement, DESCRIPTION_MAX, GoodsItem, Manifest};
 use portcullis_domain::version::{Rule, Version};
 use portcullis_edifact::Format;
 use portcullis_proto::v1;
@@ -78,6 +80,12 @@ pub struct AnnounceArgs {
     /// With --dry-run: print the list's column mapping, to edit and save.
     #[arg(long, requires = "dry_run")]
     pub print_mapping: bool,
+    /// With --dry-run: the code page of a CSV list, as in the nodes' setting `lists.code_page`.
+    #[arg(long, value_name = "NAME", requires = "dry_run", value_parser = ListsSection::CODE_PAGES)]
+    pub code_page: Option<String>,
+    /// With --dry-run: the order of day and month in a list, as in the nodes' setting `lists.date_order`.
+    #[arg(long, value_name = "ORDER", requires = "dry_run", value_parser = ListsSection::DATE_ORDERS)]
+    pub date_order: Option<String>,
     /// Vessel, direction, bills and ports.
     #[command(flatten)]
     pub routing: RoutingArgs,
@@ -102,10 +110,7 @@ pub(super) async fn announce(cluster: &Cluster, output: &mut Output, args: Annou
         .transpose()?
         .unwrap_or_default();
     let format = Format::detect(&content, &column_mapping);
-    if args.print_mapping && format != Format::List {
-        return Err(Failure::usage("--print-mapping", "it applies only to a CSV or xlsx list").with_hint("omit it"));
-    }
-    let input_spec = InputSpec::new(format, args.mapping.as_deref(), &column_mapping)?;
+    let input_spec = InputSpec::new(format, &args, &column_mapping)?;
     if let Some(path) = args.declaration.as_deref().filter(|_| args.dry_run) {
         return dry_run::run(output, &args, path, &content, &input_spec, requested_id);
     }
@@ -123,6 +128,8 @@ pub(super) async fn announce(cluster: &Cluster, output: &mut Output, args: Annou
         }
         (None, None) => return Err(Failure::usage("--equipment", "no container was specified")),
     };
+    // Only the cluster knows the containers of a bill.
+    containers.retain(|container| container.manifest.joined_bill().is_none());
     let due_at = resolve_time_option(cluster, "--due", args.due.as_deref()).await?;
     let ready_at = resolve_time_option(cluster, "--ready", args.ready.as_deref()).await?;
     let mut submission = v1::SubmitDocumentRequest {
@@ -248,12 +255,25 @@ struct InputSpec {
 }
 
 impl InputSpec {
-    fn new(format: Format, path: Option<&Path>, mapping: &[u8]) -> Result<Self, Failure> {
+    fn new(format: Format, args: &AnnounceArgs, mapping: &[u8]) -> Result<Self, Failure> {
+        let list_options = [
+            ("--print-mapping", args.print_mapping),
+            ("--code-page", args.code_page.is_some()),
+            ("--date-order", args.date_order.is_some()),
+        ];
+        if let Some((option, _)) = list_options
+            .into_iter()
+            .find(|(_, is_set)| *is_set && format != Format::List)
+        {
+            return Err(Failure::usage(option, "it applies only to a CSV or xlsx list").with_hint("omit it"));
+        }
+        let locale = Locale::new(args.code_page.as_deref(), args.date_order.as_deref())
+            .map_err(|reason| Failure::usage("--dry-run", reason))?;
         let (mut columns, mut layout) = (Mapping::default(), None);
-        match (path, format) {
+        match (args.mapping.as_deref(), format) {
             (None, _) => {}
             (Some(path), Format::List) => {
-                columns = Mapping::read(mapping).map_err(|error| files::failure(path, error.to_string()))?;
+                columns = Mapping::read_in(mapping, locale).map_err(|error| files::failure(path, error.to_string()))?;
             }
             (Some(path), Format::Structured) => {
                 let parsed = portcullis_edifact::Layout::parse(mapping);
@@ -266,7 +286,7 @@ impl InputSpec {
         }
         Ok(Self {
             format,
-            columns,
+            columns: columns.with_locale(locale),
             layout,
         })
     }
@@ -452,7 +472,11 @@ fn parse_containers(
     read: fn(&[u8]) -> Result<Declaration, DeclarationError>,
 ) -> Result<Vec<DeclaredContainer>, Failure> {
     let to_failure = |error: DeclarationError| files::failure(path, error_chain(&error)).with_hint(hint_for(&error));
-    select_containers(read(content).map_err(to_failure)?, path, requested_id)
+    let mut declaration = read(content).map_err(to_failure)?;
+    if requested_id.is_none() {
+        declaration.assign_to_bills();
+    }
+    select_containers(declaration, path, requested_id)
 }
 
 /// Returns the containers in a declaration read from `path`. `requested_id` selects one of several containers, or
@@ -523,10 +547,10 @@ fn manual_container(equipment: EquipmentId, goods: &[String]) -> Result<Declared
     let goods = (1..)
         .zip(goods)
         .map(|(sequence, description)| {
-            if description.chars().count() > TEXT_MAX {
+            if description.chars().count() > DESCRIPTION_MAX {
                 return Err(Failure::usage(
                     "--goods",
-                    format!("a description is longer than {TEXT_MAX} characters"),
+                    format!("a description is longer than {DESCRIPTION_MAX} characters"),
                 ));
             }
             Ok(GoodsItem {

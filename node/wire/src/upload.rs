@@ -1,5 +1,7 @@
 //! Conversions for document previews and uploaded gate-out lists.
 
+use std::collections::BTreeMap;
+
 use portcullis_domain::command::{DocumentCommand, ExternalBody, ExternalCommand};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::Digest;
@@ -16,6 +18,31 @@ use crate::write::encode_record_exit;
 
 /// The maximum length of each list (goods, parties, seals, bills, findings) in a container preview.
 const PREVIEW_ITEMS_MAX: usize = 5;
+
+/// The maximum number of columns whose meaning can be chosen at once.
+pub const COLUMNS_MAX: usize = 256;
+
+/// Decodes the chosen meaning of each header. `None` stands for automatic recognition.
+///
+/// # Errors
+/// Fails if a key is invalid or repeated, or a meaning is not one of `meanings`.
+pub fn decode_column_choices(
+    choices: Vec<pb::ColumnChoice>,
+    meanings: &[String],
+) -> Result<BTreeMap<Digest, Option<String>>, InvalidField> {
+    let mut decoded = BTreeMap::new();
+    invalid::bounded_list("choices", choices, COLUMNS_MAX, |choice| {
+        let meaning = Some(choice.meaning).filter(|meaning| !meaning.is_empty());
+        if meaning.as_ref().is_some_and(|meaning| !meanings.contains(meaning)) {
+            return Err(InvalidField::new("meaning", "choose one that the preview offers"));
+        }
+        match decoded.insert(invalid::parse("key", &choice.key)?, meaning) {
+            Some(_) => Err(InvalidField::new("key", "name each column once")),
+            None => Ok(()),
+        }
+    })?;
+    Ok(decoded)
+}
 
 /// Summarises the command that a document produces for one container.
 pub fn encode_container_preview(

@@ -5,26 +5,18 @@ use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::InspectionNo;
 use portcullis_domain::rollout::{REFERENCE_RESULTS_MAX, ReferenceOutcome, RowProblem};
 
-use super::columns::{Column, ColumnMeaning, contains_word, words};
-use super::dates;
-use crate::table::{Table, TableError};
+use super::columns::{Column, ColumnMeaning};
+use crate::decimal::ascii_digits;
+use crate::table::{Locale, Sheet, Table, dates};
+use crate::vocabulary;
 
 const FILE_BYTES_MAX: usize = 1 << 20;
 const CELL_CHARS_MAX: usize = 40;
 const DAY_MS: u64 = 24 * 3600 * 1000;
 /// A result dated more than this many days after a scan probably belongs to a visit unknown to the cluster.
 const DAYS_AFTER_SCAN_MAX: u64 = 14;
-const OUTCOMES: [(ReferenceOutcome, &str); 3] = [
-    (
-        ReferenceOutcome::Released,
-        "released release clear cleared freigegeben freigabe",
-    ),
-    (
-        ReferenceOutcome::Stopped,
-        "stopped held hold examined nothingfound angehalten beschaut ohnefund",
-    ),
-    (ReferenceOutcome::Found, "found find seized fund beschlagnahmt"),
-];
+/// Limits the rows of all sheets, including those without results.
+const FILE_ROWS_MAX: usize = 100_000;
 
 /// A row of a result list.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -44,19 +36,30 @@ pub struct ListedResult {
     pub equipment: EquipmentId,
     /// The outcome of the port's existing process.
     pub outcome: ReferenceOutcome,
-    /// The local date, in days since 1970.
-    day: Option<u64>,
+    /// The local date, in days since 1970. The two differ if either the day or the month may come first.
+    days: Option<[u64; 2]>,
 }
 
 impl ListedResult {
     /// Selects the container's port visit that this result refers to. If the row has a date, this is the last visit
     /// scanned on or before that date. Without a date, there must be only one visit. `visits` pairs each visit with its
-    /// local scan time, in milliseconds since 1970.
+    /// local scan time, in milliseconds since 1970. An ambiguous date is accepted if only one of its readings fits a visit.
     ///
     /// # Errors
     /// Fails unless exactly one visit matches.
     pub fn select_visit(&self, visits: &[(InspectionNo, u64)]) -> Result<InspectionNo, RowProblem> {
-        let age_days = |local_ms: u64| match self.day {
+        let Some(days) = self.days else {
+            return Self::visit_on(None, visits);
+        };
+        match days.map(|day| Self::visit_on(Some(day), visits)) {
+            [Err(RowProblem::NoVisit), only] | [only, Err(RowProblem::NoVisit)] => only,
+            [one, other] if one == other => one,
+            _ => Err(RowProblem::Date),
+        }
+    }
+
+    fn visit_on(day: Option<u64>, visits: &[(InspectionNo, u64)]) -> Result<InspectionNo, RowProblem> {
+        let age_days = |local_ms: u64| match day {
             Some(day) => day
                 .checked_sub(local_ms / DAY_MS)
                 .filter(|age_days| *age_days <= DAYS_AFTER_SCAN_MAX),
@@ -84,18 +87,25 @@ impl ListedResult {
 /// # Errors
 /// Fails with a user-facing message if the file is not a table with the required columns or exceeds a limit.
 pub fn read(bytes: &[u8]) -> Result<Vec<ResultRow>, String> {
+    read_in(bytes, Locale::default())
+}
+
+/// Like [`read`], with an office's code page and date order.
+///
+/// # Errors
+/// Fails like [`read`].
+pub fn read_in(bytes: &[u8], locale: Locale) -> Result<Vec<ResultRow>, String> {
     if bytes.len() > FILE_BYTES_MAX {
         return Err("the file is larger than 1 MiB; split it".to_owned());
     }
-    let table = Table::read(bytes, &["Result"]).or_else(|english_error| {
-        Table::read(bytes, &["Ergebnis"]).map_err(|german_error| match german_error {
-            TableError::Header { .. } | TableError::Column { .. } | TableError::SheetColumn { .. } => {
-                english_error.to_string()
-            }
-            other => other.to_string(),
-        })
-    })?;
-    let find_column = |title: &str, matches: fn(&str) -> bool| {
+    let score = |sheet: &Sheet| {
+        result_header(sheet).map_or(usize::from(sheet.rows.iter().all(|(_, row)| row.len() > 1)), |_| 2)
+    };
+    let sheets = Sheet::read_all(bytes, locale, FILE_ROWS_MAX, score).map_err(|error| error.to_string())?;
+    let best = sheets.iter().filter_map(result_header).max();
+    let (rank, names) = best.unwrap_or_else(|| (0, ["Container", "Result"].map(str::to_owned)));
+    let table = Table::from_sheets(bytes, sheets, &[&names[0], &names[1]]).map_err(|error| error.to_string())?;
+    let find_column = |title: &str, matches: &dyn Fn(&str) -> bool| {
         let mut found = (0..table.header().len()).filter(|index| matches(&table.header()[*index]));
         match (found.next(), found.next()) {
             (first, None) => Ok(first),
@@ -103,34 +113,21 @@ pub fn read(bytes: &[u8]) -> Result<Vec<ResultRow>, String> {
         }
     };
     let columns = [
-        find_column("container", |name| {
-            ColumnMeaning::from_header(name).is_some_and(|meaning| meaning.column == Column::Container)
-        })?,
-        find_column("result", |name| contains_word("result ergebnis", &words(name).concat()))?,
-        find_column("date", |name| {
-            words(name)
-                .iter()
-                .any(|word| contains_word("date datum scandate scandatum", word))
-        })?,
+        find_column("container", &is_container_header)?,
+        find_column("result", &|name| result_rank(name) == rank)?,
+        find_column("date", &|name| vocabulary::mentions("date-header", name))?,
     ];
-    if columns[0].is_none() {
-        return Err("there is no column Container; add it to the header".to_owned());
-    }
     let count = table.rows().count();
     if !(1..=REFERENCE_RESULTS_MAX).contains(&count) {
         return Err(format!(
             "the list has {count} rows; send 1 to {REFERENCE_RESULTS_MAX} at a time"
         ));
     }
-    let date_orders = Vec::from_iter(
+    let day_first = locale.day_first(
         table
             .rows()
             .filter_map(|row| dates::infer_day_first(row.text(columns[2]?))),
     );
-    let day_first = date_orders
-        .first()
-        .copied()
-        .filter(|first| !date_orders.contains(&!*first));
     let rows = table.rows().map(|row| {
         let cells = columns.map(|index| index.map_or("", |index| row.text(index)));
         ResultRow {
@@ -142,21 +139,55 @@ pub fn read(bytes: &[u8]) -> Result<Vec<ResultRow>, String> {
     Ok(rows.collect())
 }
 
+fn is_container_header(name: &str) -> bool {
+    ColumnMeaning::from_header(name).is_some_and(|meaning| meaning.column == Column::Container)
+}
+
+/// Ranks "Result" above "Status", which may hold something else, and that above other headers.
+fn result_rank(name: &str) -> usize {
+    let terms = ["decision-header", "result-header"];
+    terms
+        .iter()
+        .position(|term| vocabulary::is(term, name))
+        .map_or(0, |index| index + 1)
+}
+
+/// Returns the rank of a sheet's result column, and the names of its container and result columns.
+fn result_header(sheet: &Sheet) -> Option<(usize, [String; 2])> {
+    sheet.rows.iter().find_map(|(_, row)| {
+        let (rank, result) = row
+            .iter()
+            .map(|name| (result_rank(name), name))
+            .max()
+            .filter(|(rank, _)| *rank > 0)?;
+        Some((
+            rank,
+            [row.iter().find(|name| is_container_header(name))?, result].map(str::to_owned),
+        ))
+    })
+}
+
 fn parse([container, result, date]: [&str; 3], day_first: Option<bool>) -> Result<ListedResult, RowProblem> {
-    let word = words(result).concat();
-    let outcome = OUTCOMES.into_iter().find(|(_, names)| contains_word(names, &word));
-    // Dates with dots always start with the day.
-    let is_day_first = dates::infer_day_first(date)
-        .or(day_first)
-        .or(date.contains('.').then_some(true));
-    let timestamp = dates::parse(date, is_day_first.unwrap_or(true))
-        .filter(|timestamp| is_day_first.is_some() || dates::parse(date, false) == Some(*timestamp));
+    // Dates with dots start with the day, unless something shows otherwise.
+    let has_dots = date.split(':').next().is_some_and(|date| date.contains('.'));
+    let order = dates::infer_day_first(date).or(day_first).or(has_dots.then_some(true));
+    let day = |assumed| {
+        dates::parse(date, order.unwrap_or(assumed))
+            .map(|at| at.0 / DAY_MS)
+            .ok_or(RowProblem::Date)
+    };
     Ok(ListedResult {
-        equipment: EquipmentId::new(container).map_err(|_| RowProblem::Container)?,
-        outcome: outcome.ok_or(RowProblem::Outcome)?.0,
-        day: match date {
-            "" => None,
-            _ => Some(timestamp.ok_or(RowProblem::Date)?.0 / DAY_MS),
+        equipment: EquipmentId::new(&ascii_digits(container)).map_err(|_| RowProblem::Container)?,
+        outcome: match vocabulary::find("outcome", result) {
+            Some("released") => ReferenceOutcome::Released,
+            Some("stopped") => ReferenceOutcome::Stopped,
+            Some("found") => ReferenceOutcome::Found,
+            _ => return Err(RowProblem::Outcome),
+        },
+        days: if date.is_empty() {
+            None
+        } else {
+            Some([day(true)?, day(false)?])
         },
     })
 }
@@ -182,7 +213,7 @@ mod tests {
             row("MSKU1234565,Held,02/01/2027\nTCLU7654320,found,02/13/2027"),
             Ok(clean)
         );
-        assert_eq!(row("MSKU1234565,held,02/01/2027"), Err(RowProblem::Date));
+        assert_eq!(row("MSKU1234565,held,31/02/2027"), Err(RowProblem::Date));
         assert_eq!(row("MSKU1234565,not found,"), Err(RowProblem::Outcome));
         assert_eq!(row(",found,"), Err(RowProblem::Container));
         assert!(read(b"Result,Date\nfound,\n").unwrap_err().contains("Container"));
@@ -206,6 +237,64 @@ mod tests {
                 expected,
                 "{date}"
             );
+        }
+    }
+
+    #[test]
+    fn ambiguous_date_is_resolved_by_the_column_the_setting_or_the_scan() {
+        let visits = [(1, "2027-01-02"), (2, "2027-02-01")]
+            .map(|(no, at)| (InspectionNo(no), dates::parse(at, true).unwrap().0));
+        for (other_date, setting, visits, expected) in [
+            ("", None, &visits[..1], Ok(1)),
+            ("", None, &visits[1..], Ok(2)),
+            ("", None, &visits[..], Err(RowProblem::Date)),
+            ("", None, &visits[..0], Err(RowProblem::NoVisit)),
+            ("", Some("day-first"), &visits[..], Ok(1)),
+            ("", Some("month-first"), &visits[..], Ok(2)),
+            ("01/13/2027", Some("day-first"), &visits[..], Ok(2)),
+        ] {
+            let text = format!("Container;Result;Date\nTSTU5600011;released;02/01/2027\nTSTU5600027;held;{other_date}");
+            let row = read_in(text.as_bytes(), Locale::new(None, setting).unwrap())
+                .unwrap()
+                .remove(0);
+            assert_eq!(row.parsed.unwrap().select_visit(visits), expected.map(InspectionNo));
+        }
+    }
+
+    #[test]
+    fn language_changes_no_result() {
+        for text in [
+            "Results\nContainer;Status;Result;Date\nTSTU5600011;full;seized;Feb 1st, 2027",
+            "N° Conteneur;Résultat;Date du scan\nTSTU5600011;Saisie;1er février 2027",
+            "Contenedor;Resultado;Fecha\nTSTU5600011;Con hallazgo;1 de febrero de 2027",
+            "Contentor;Decisão;Data\nTSTU5600011;Apreendido;01-fev-27",
+            "رقم الحاوية,النتيجة,التاريخ\nTSTU٥٦٠٠٠١١,تم الضبط,١ شباط ٢٠٢٧",
+        ] {
+            assert_eq!(
+                first_row(text).unwrap(),
+                row("TSTU5600011,found,2027-02-01").unwrap(),
+                "{text}"
+            );
+        }
+    }
+
+    #[test]
+    fn reads_the_labels_of_the_console() {
+        use ReferenceOutcome::{Found, Released, Stopped};
+        for catalogue in [
+            include_str!("../../../../node/console/texts/en/pilot.ftl"),
+            include_str!("../../../../node/console/texts/de/pilot.ftl"),
+        ] {
+            let label = |id: &str| {
+                catalogue
+                    .lines()
+                    .find_map(|line| line.strip_prefix(&format!("pilot-{id} = ")))
+                    .unwrap()
+            };
+            for (id, outcome) in [("released", Released), ("stopped", Stopped), ("found", Found)] {
+                let text = format!("Container;{}\nTSTU5600011;{}", label("result"), label(id));
+                assert_eq!(first_row(&text).unwrap().outcome, outcome);
+            }
         }
     }
 }

@@ -2,10 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use csv::StringRecord;
 use unicode_normalization::UnicodeNormalization as _;
 
-use super::{TableError, excerpt};
+use super::{Sheet, TableError, excerpt};
 
 /// Number of rows searched for the header, which may follow a title or export metadata.
 const HEADER_SEARCH_ROWS: usize = 20;
@@ -17,40 +16,28 @@ pub(super) struct Header {
     pub(super) line: u64,
     pub(super) names: Vec<String>,
     /// The number of required columns present.
-    match_count: usize,
+    pub(super) match_count: usize,
 }
 
 impl Header {
-    /// Finds the row with the most `required` names among the leading rows of all candidates. A candidate is one sheet
-    /// of a workbook, or a text file split with one possible separator. It yields rows with their line numbers. The
-    /// first match wins ties.
-    pub(super) fn find<C: Copy>(
-        candidates: impl Iterator<Item = (C, impl Iterator<Item = (u64, StringRecord)>)>,
-        required: &[&str],
-    ) -> Option<(C, Self)> {
+    /// Finds the row with the most `required` names among a sheet's leading rows. The first match wins ties.
+    pub(super) fn find(sheet: &Sheet, required: &[&str]) -> Option<Self> {
         let required: Vec<String> = required.iter().map(|name| normalize_name(name)).collect();
-        let mut best: Option<(C, Self)> = None;
-        for (candidate, rows) in candidates {
-            for (row, (line, record)) in rows.take(HEADER_SEARCH_ROWS).enumerate() {
-                let present: BTreeSet<String> = record.iter().map(normalize_name).collect();
-                let match_count = required.iter().filter(|name| present.contains(*name)).count();
-                if match_count > best.as_ref().map_or(0, |(_, best)| best.match_count) {
-                    let mut names: Vec<String> = record.iter().map(|name| name.trim().to_owned()).collect();
-                    // Ignore an empty trailing column.
-                    while names.pop_if(|name| name.is_empty()).is_some() {}
-                    best = Some((
-                        candidate,
-                        Self {
-                            row,
-                            line,
-                            names,
-                            match_count,
-                        },
-                    ));
-                }
-            }
-        }
-        best
+        let match_counts = sheet.rows.iter().take(HEADER_SEARCH_ROWS).map(|(_, record)| {
+            let present: BTreeSet<String> = record.iter().map(normalize_name).collect();
+            required.iter().filter(|name| present.contains(*name)).count()
+        });
+        let (row, match_count) = match_counts.enumerate().rev().max_by_key(|(_, count)| *count)?;
+        let (line, record) = &sheet.rows[row];
+        let mut names: Vec<String> = record.iter().map(|name| name.trim().to_owned()).collect();
+        // Ignore an empty trailing column.
+        while names.pop_if(|name| name.is_empty()).is_some() {}
+        (match_count > 0).then_some(Self {
+            row,
+            line: *line,
+            names,
+            match_count,
+        })
     }
 
     /// Formats the missing required columns for an error message. Returns `None` if all are present.

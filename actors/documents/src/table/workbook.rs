@@ -23,6 +23,8 @@ const SHEETS_MAX: u64 = 256;
 /// The serial number of 10000-01-01, the first date that Excel cannot display.
 const DATE_SERIAL_END: f64 = 2_958_466.0;
 
+type TimeFormat = fn(&ExcelDateTime) -> String;
+
 /// Tracks usage of a resource against a limit.
 pub(super) struct Budget {
     resource: &'static str,
@@ -48,15 +50,15 @@ impl Budget {
     }
 }
 
-/// Reads all worksheets, in order.
-pub(super) fn read_sheets(bytes: &[u8]) -> Result<Vec<Sheet>, TableError> {
+/// Reads all worksheets, in order. `rows_max` limits their rows together, apart from the first of each.
+pub(super) fn read_sheets(bytes: &[u8], rows_max: usize, format_time: TimeFormat) -> Result<Vec<Sheet>, TableError> {
     check_unpacked_size(bytes, UNPACKED_BYTES_MAX)?;
     let mut workbook = Xlsx::new(Cursor::new(bytes)).map_err(workbook_error)?;
     let names = workbook.sheet_names();
     Budget::new(SHEETS_MAX, "sheets").spend(names.len() as u64)?;
     let mut cell_budget = Budget::new(CELLS_MAX, "cells");
     let mut text_budget = Budget::new(UNPACKED_BYTES_MAX, "bytes of text");
-    let mut sheets = Vec::new();
+    let (mut sheets, mut row_count) = (Vec::new(), 0);
     let mut package = Package::open(bytes)?;
     let is_hidden = |sheet: &calamine::Sheet| sheet.visible != SheetVisible::Visible;
     let hidden: Vec<bool> = workbook.sheets_metadata().iter().map(is_hidden).collect();
@@ -70,13 +72,15 @@ pub(super) fn read_sheets(bytes: &[u8]) -> Result<Vec<Sheet>, TableError> {
         let (mut units_by_style, mut cells_with_unit_format) = (BTreeMap::new(), BTreeMap::new());
         while let Some((cell, style)) = reader.next_cell_with_style_id().map_err(workbook_error)? {
             cell_budget.spend(1)?;
-            let text = cell_text(cell.get_value());
+            let text = cell_text(cell.get_value(), format_time);
             text_budget.spend(text.len() as u64)?;
             if text.trim().is_empty() {
                 continue;
             }
             let (line, column) = (u64::from(cell.get_position().0) + 1, cell.get_position().1 as usize);
             if rows.last().is_none_or(|(last, _)| *last < line) {
+                row_count += usize::from(!rows.is_empty());
+                TableError::check_limit(row_count, rows_max, "rows")?;
                 rows.push((line, StringRecord::new()));
             }
             let Some((_, row)) = rows
@@ -108,6 +112,7 @@ pub(super) fn read_sheets(bytes: &[u8]) -> Result<Vec<Sheet>, TableError> {
             number: index + 1,
             hidden,
             separator: None,
+            code_page: None,
             rows,
             cells_with_unit_format,
             annotations,
@@ -191,7 +196,7 @@ fn check_unpacked_size(bytes: &[u8], limit: u64) -> Result<(), TableError> {
 }
 
 /// Formats a cell as it would appear in a CSV file. Formulas yield their cached value.
-fn cell_text<'c>(cell: &'c DataRef<'_>) -> Cow<'c, str> {
+fn cell_text<'c>(cell: &'c DataRef<'_>, format_time: TimeFormat) -> Cow<'c, str> {
     match cell {
         DataRef::Empty => "".into(),
         DataRef::SharedString(text) => (*text).into(),
@@ -199,7 +204,7 @@ fn cell_text<'c>(cell: &'c DataRef<'_>) -> Cow<'c, str> {
         DataRef::Bool(value) => u8::from(*value).to_string().into(),
         DataRef::Int(value) => value.to_string().into(),
         DataRef::Float(value) => format_number(*value).into(),
-        DataRef::DateTime(value) => format_datetime(value).into(),
+        DataRef::DateTime(value) => format_time(value).into(),
         DataRef::Error(error) => error.to_string().into(),
     }
 }
@@ -214,7 +219,7 @@ fn format_number(value: f64) -> String {
 }
 
 /// Formats a date as ISO 8601. A duration, or a time without a date, is formatted in seconds.
-fn format_datetime(value: &ExcelDateTime) -> String {
+pub(super) fn format_datetime(value: &ExcelDateTime) -> String {
     let days = value.as_f64();
     if value.is_duration() || !(1.0..DATE_SERIAL_END).contains(&days) {
         return format_number((days * 86_400_000.0).round() / 1_000.0);
@@ -225,6 +230,15 @@ fn format_datetime(value: &ExcelDateTime) -> String {
             format!("{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}")
         }
     }
+}
+
+/// Formats a date, a time of day or both as ISO 8601. Second 0 is left out, since the device may record only minutes.
+pub(super) fn format_clock_time(value: &ExcelDateTime) -> String {
+    let text = match (value.as_f64() * 86_400.0).round() as u64 {
+        seconds @ ..86_400 => format!("{:02}:{:02}:{:02}", seconds / 3_600, seconds / 60 % 60, seconds % 60),
+        _ => format_datetime(value),
+    };
+    text.strip_suffix(":00").unwrap_or(&text).to_owned()
 }
 
 #[cfg(test)]

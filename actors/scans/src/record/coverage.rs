@@ -6,7 +6,7 @@ use portcullis_documents::tree::{Node, Path};
 use super::Mapping;
 
 impl Mapping {
-    fn keyed_paths(&self) -> impl Iterator<Item = (&'static str, &Path)> {
+    pub(super) fn keyed_paths(&self) -> impl Iterator<Item = (&'static str, &Path)> {
         let keys = [
             ("id", self.id.as_slice()),
             ("date", self.date.as_slice()),

@@ -3,6 +3,7 @@
 use std::ops::RangeInclusive;
 
 use portcullis_documents::decimal::{self, DecimalError, DecimalMark};
+use portcullis_documents::table::devices::mass_unit;
 use portcullis_documents::tree::{Node, Path};
 use portcullis_domain::scan::FileKind;
 use serde::Deserialize;
@@ -12,7 +13,7 @@ use crate::device_file::{DeviceFile, Markings, Masses};
 
 /// A wrong decimal mark, or tonnes read as kilograms, changes a mass by a factor of 1,000. This range spans less than
 /// that factor, so such a mass always falls outside it.
-const PLAUSIBLE_KG: RangeInclusive<f64> = 1_000.0..=200_000.0;
+pub(super) const PLAUSIBLE_KG: RangeInclusive<f64> = 1_000.0..=200_000.0;
 const KG_PER_POUND: f64 = 0.453_592_37;
 
 #[derive(Debug, Clone, Copy, Deserialize)]
@@ -31,6 +32,16 @@ pub(super) enum DecimalMarkSetting {
     Point,
     #[serde(rename = ",")]
     Comma,
+}
+
+impl MassUnit {
+    pub(super) fn symbol(self) -> &'static str {
+        match self {
+            Self::Kilogram => "kg",
+            Self::Tonne => "t",
+            Self::Pound => "lb",
+        }
+    }
 }
 
 impl Mapping {
@@ -121,18 +132,36 @@ impl Mapping {
         Ok(Masses { gross_kg, vehicle_kg })
     }
 
-    /// Parses a mass into kilograms. Returns `None` for zero or a dash, which weighbridges write for a missing value. A
-    /// unit suffix overrides the mapping's unit.
+    /// Returns the gross mass even if it is too large for a truck, as a total's may be.
+    pub(super) fn stated_gross_kg(&self, root: &Node) -> Option<f64> {
+        let kg = self.convert_to_kg(self.gross_mass.as_ref()?.first_text(root)?).ok()?;
+        (kg > 0.0 && kg.is_finite()).then_some(kg)
+    }
+
+    /// Parses a truck's mass. Returns `None` for zero or a dash, which weighbridges write for a missing value.
     fn parse_kg(&self, text: &str) -> Result<Option<u32>, &'static str> {
-        const NOT_A_NUMBER: &str = "is not a number in kg, t or lb; check its path and decimal_mark in the mapping";
         if text == "-" {
             return Ok(None);
         }
+        match self.convert_to_kg(text)? {
+            0.0 => Ok(None),
+            kg if PLAUSIBLE_KG.contains(&kg) => Ok(Some(kg.round() as u32)),
+            _ => Err("is not between 1 and 200 t; check mass_unit and decimal_mark in the mapping"),
+        }
+    }
+
+    /// Parses a mass into kilograms. A unit suffix overrides the mapping's unit.
+    fn convert_to_kg(&self, text: &str) -> Result<f64, &'static str> {
+        const NOT_A_NUMBER: &str = "is not a number in kg, t or lb; check its path and decimal_mark in the mapping";
         let number = text.trim_end_matches(char::is_alphabetic);
-        let unit_kg = match (text[number.len()..].to_ascii_lowercase().as_str(), self.mass_unit) {
-            ("kg" | "kgs", _) | ("", Some(MassUnit::Kilogram)) => 1.0,
-            ("t", _) | ("", Some(MassUnit::Tonne)) => 1000.0,
-            ("lb" | "lbs", _) | ("", Some(MassUnit::Pound)) => KG_PER_POUND,
+        let unit = match &text[number.len()..] {
+            "" => self.mass_unit.map(MassUnit::symbol),
+            suffix => mass_unit(suffix),
+        };
+        let unit_kg = match unit {
+            Some("kg") => 1.0,
+            Some("t") => 1000.0,
+            Some("lb") => KG_PER_POUND,
             _ => return Err(NOT_A_NUMBER),
         };
         let mark = self.decimal_mark.map(|mark| match mark {
@@ -145,10 +174,6 @@ impl Mapping {
             }
             DecimalError::Number => NOT_A_NUMBER,
         })?;
-        match plain.parse::<f64>().map_err(|_| NOT_A_NUMBER)? * unit_kg {
-            0.0 => Ok(None),
-            kg if PLAUSIBLE_KG.contains(&kg) => Ok(Some(kg.round() as u32)),
-            _ => Err("is not between 1 and 200 t; check mass_unit and decimal_mark in the mapping"),
-        }
+        Ok(plain.parse::<f64>().map_err(|_| NOT_A_NUMBER)? * unit_kg)
     }
 }

@@ -6,6 +6,7 @@ mod log;
 mod measurement;
 mod names;
 mod salvage;
+mod time;
 mod tree;
 
 use std::collections::BTreeSet;
@@ -14,6 +15,8 @@ use std::sync::LazyLock;
 use encoding_rs::Encoding;
 use jiff::tz::TimeZone;
 use portcullis_detectors::file_type;
+use portcullis_documents::decimal::ascii_digits;
+use portcullis_documents::table::Locale;
 use portcullis_documents::tree::{Node, Path};
 use portcullis_domain::detail::Detail;
 use portcullis_domain::scan::{CONTAINERS_MAX, FileKind, TimeSpan};
@@ -28,8 +31,6 @@ use self::names::{is_valid_number, join_number_parts, parse_container_field};
 
 /// The maximum size of a record, in bytes.
 pub const RECORD_BYTES_MAX: usize = 1 << 20;
-/// Earlier times are rejected, because devices whose clock was never set write the year 1970 or 0001.
-const EARLIEST_TIME_MS: u64 = 100_000_000_000;
 
 static BUILT_IN_LAYOUTS: LazyLock<[Mapping; 2]> = LazyLock::new(|| {
     let texts = [
@@ -69,6 +70,7 @@ pub struct Mapping {
     date: Option<Path>,
     time: Option<Path>,
     time_format: Option<String>,
+    date_order: Option<String>,
     time_zone: Option<String>,
     containers: Vec<Path>,
     plates: Vec<Path>,
@@ -142,6 +144,10 @@ impl Mapping {
         let mapping: Self = toml::from_str(text).map_err(|error| error.to_string().trim_end().to_owned())?;
         if mapping.time.is_none() && (mapping.time_format.is_some() || mapping.date.is_some()) {
             return Err("time_format and date need the key time".to_owned());
+        }
+        Locale::new(None, mapping.date_order.as_deref()).map_err(|reason| format!("date_order: {reason}"))?;
+        if mapping.date_order.is_some() && (mapping.time.is_none() || mapping.time_format.is_some()) {
+            return Err("date_order needs the key time, and has no effect with time_format".to_owned());
         }
         mapping.time_zone.as_deref().map(check_time_zone).transpose()?;
         if mapping.encoding.is_some() && mapping.legacy_encoding().is_none() {
@@ -252,7 +258,7 @@ impl Mapping {
                     .map(|node| node.text.as_str()),
             )
             .into_iter()
-            .flat_map(parse_container_field)
+            .flat_map(|text| parse_container_field(ascii_digits(&text).into_owned()))
             .collect(),
             plates: texts(&self.plates),
             staff: texts(&self.staff),
@@ -283,12 +289,13 @@ impl Mapping {
             return None;
         }
         if self.time.is_some() {
-            record.span.after_ms = time.as_deref().and_then(|text| self.coarse_time_ms(text)).unwrap_or(0);
-            let time = time
+            match time
                 .ok_or("the record has no capture time")
-                .and_then(|text| self.parse_time(&text));
-            record.problems.extend(time.err().map(str::to_owned));
-            record.captured_at_ms = time.ok();
+                .and_then(|text| self.capture_time(&text))
+            {
+                Ok((at_ms, span_ms)) => (record.captured_at_ms, record.span.after_ms) = (Some(at_ms), span_ms),
+                Err(problem) => record.problems.push(problem.to_owned()),
+            }
         }
         if self.has_measurements() {
             self.add_measurements(root, &mut record);
@@ -297,51 +304,6 @@ impl Mapping {
             record.add_mentioned_numbers(tree::container_numbers(root));
         }
         Some(record)
-    }
-
-    /// Returns the length of the interval that a time without seconds stands for.
-    fn coarse_time_ms(&self, text: &str) -> Option<u32> {
-        self.parse_time(text).ok().filter(|ms| ms.is_multiple_of(60_000))?;
-        let field_count = match &self.time_format {
-            Some(format) if format.contains("%s") => return None,
-            Some(format) => {
-                let parts = jiff::fmt::strtime::parse(format, text).ok()?;
-                [parts.hour(), parts.minute(), parts.second()].iter().flatten().count()
-            }
-            None => {
-                let time = text.split_once(['T', 't', ' ']).map_or("", |(_, time)| time);
-                time.chars()
-                    .filter(|c| *c != ':')
-                    .take_while(char::is_ascii_digit)
-                    .count()
-                    / 2
-            }
-        };
-        [86_400_000, 3_600_000, 60_000].get(field_count).copied()
-    }
-
-    fn parse_time(&self, text: &str) -> Result<u64, &'static str> {
-        let unreadable_message = "the capture time cannot be read; set time_format in the mapping";
-        let (absolute, local) = match &self.time_format {
-            Some(format) => {
-                let parts = jiff::fmt::strtime::parse(format, text).map_err(|_| unreadable_message)?;
-                (parts.to_timestamp().ok(), parts.to_datetime().ok())
-            }
-            None => (text.parse().ok(), text.parse().ok()),
-        };
-        let moment: jiff::Timestamp = match (absolute, local) {
-            (Some(absolute), _) => absolute,
-            (None, None) => return Err(unreadable_message),
-            (None, Some(local)) => {
-                let zone = self
-                    .zone()
-                    .ok_or("the capture time has no zone; set time_zone in the mapping")?;
-                zone.to_timestamp(local).map_err(|_| unreadable_message)?
-            }
-        };
-        let ms = u64::try_from(moment.as_millisecond()).ok();
-        ms.filter(|ms| *ms >= EARLIEST_TIME_MS)
-            .ok_or("the capture time is implausible; check the scanner's clock")
     }
 }
 

@@ -4,6 +4,7 @@
 //! Each poll reads only the appended bytes. Offsets are not persisted: after a restart, restore or rename, a log is
 //! re-read from the start and the journal filters out delivered records.
 
+mod batch;
 mod zeros;
 
 use std::collections::BTreeMap;
@@ -20,6 +21,7 @@ use portcullis_command::time;
 use portcullis_domain::scan::FileKind;
 use portcullis_scans::record::{LOG_HEAD_BYTES, LogReader, LogRecord, glob_matches, kind_from_extension};
 
+use self::batch::Batch;
 use self::zeros::ZeroRuns;
 use super::device_clock::Stamp;
 use super::groups::{LogPart, ScanGroup};
@@ -29,7 +31,7 @@ use super::settings::Scanner;
 use super::unread::is_data_file;
 use crate::state::io_context;
 
-const CHUNK_BYTES: u64 = 1 << 20;
+const CHUNK_BYTES: u64 = 64 << 10;
 /// Limits how much of a log is read at once, because the records are held in memory. A portal writes about 20 MiB a
 /// day.
 const UNREAD_BYTES_MAX: u64 = 256 << 20;
@@ -38,8 +40,7 @@ const EDGE_BYTES: u64 = 1024;
 /// A fully delivered log that has been idle this long is marked as done in the journal, so that a restart does not
 /// re-read it.
 const RETIRE_AFTER: Duration = Duration::from_secs(3600);
-/// A table that starts with more old rows than this is an archive, and they are dropped while it is read.
-const OLD_ROWS_MAX: usize = 50_000;
+const WORKBOOK_BYTES_MAX: u64 = 32 << 20;
 /// Never treated as logs, although documentation and scripts may contain log excerpts.
 const NON_LOG_PATTERNS: [&str; 3] = ["*.md", "*.py", "*.toml"];
 
@@ -76,6 +77,9 @@ struct Tail {
     zeros: ZeroRuns,
     /// Whether the file's start shows its format. Otherwise the format is that of the file that it replaced.
     is_recognised: bool,
+    is_workbook: bool,
+    /// Why a workbook could not be read. It may still be being written.
+    workbook_problem: Option<String>,
     /// Whether the file is compressed, and damaged or still being written.
     is_cut_short: bool,
     /// Since when a part of the log has been unreadable, and whether that was reported.
@@ -114,6 +118,12 @@ fn is_compressed(entry: &Entry) -> bool {
     glob_matches("*.gz", entry.split_path().1)
 }
 
+/// Also matches formats that cannot be read, so that they are reported by name.
+fn is_workbook(name: &str, head: &[u8]) -> bool {
+    ["*.xls*", "*.ods"].iter().any(|pattern| glob_matches(pattern, name))
+        && matches!(head, [b'P', b'K', 3, ..] | [0xd0, 0xcf, ..])
+}
+
 /// Returns the decompressed content from `offset` up to the listed size.
 fn content<'a>(mut file: &'a File, entry: &Entry, offset: u64) -> io::Result<Box<dyn Read + 'a>> {
     file.seek(io::SeekFrom::Start(offset))?;
@@ -125,9 +135,13 @@ fn content<'a>(mut file: &'a File, entry: &Entry, offset: u64) -> io::Result<Box
     })
 }
 
+fn fingerprint(record: &LogRecord) -> Fingerprint {
+    let digest = record.digest();
+    std::array::from_fn(|index| digest.0[index])
+}
+
 fn to_group(log: &Entry, source: LogRecord, is_finished: bool) -> (Fingerprint, ScanGroup) {
-    let (digest, mut record) = (source.digest(), source.record.clone());
-    let fingerprint = std::array::from_fn(|index| digest.0[index]);
+    let (fingerprint, mut record) = (fingerprint(&source), source.record.clone());
     record.captured_at_ms.get_or_insert(log.corrected_mtime_ms);
     for problem in &mut record.problems {
         *problem = format!("line {}: {problem}", source.line);
@@ -157,7 +171,11 @@ impl Tail {
         content(file, entry, start)?
             .take(LOG_HEAD_BYTES as u64)
             .read_to_end(&mut head)?;
-        let reader = LogReader::recognise(&head, name, mapping);
+        let workbook_reader = mapping
+            .filter(|_| is_workbook(name, &head))
+            .and_then(LogReader::for_workbook);
+        let is_workbook = workbook_reader.is_some();
+        let reader = workbook_reader.or_else(|| LogReader::recognise(&head, name, mapping));
         let is_recognised = reader.is_some();
         let reader = reader.or_else(|| Some(replaced?.reader.restarted(&head, name, mapping)));
         Ok(reader.map(|reader| Self {
@@ -172,6 +190,8 @@ impl Tail {
             zeros,
             is_recognised,
             written_ms: 0,
+            is_workbook,
+            workbook_problem: None,
             is_cut_short: false,
             damage: replaced.and_then(|tail| tail.damage),
         }))
@@ -180,6 +200,7 @@ impl Tail {
     fn was_appended_to(&self, file: &File, entry: &Entry) -> bool {
         entry.size > self.offset
             && !is_compressed(entry)
+            && !self.is_workbook
             && (self.is_recognised || self.offset - self.start >= LOG_HEAD_BYTES as u64)
             && edges(file, self.start, self.offset).is_ok_and(|edges| edges == self.edges)
             && !self.zeros.any_filled(file)
@@ -191,9 +212,22 @@ impl Tail {
             && !(self.zeros.any() && matches!(entry.open(), Ok(Some(file)) if self.zeros.any_filled(&file)))
     }
 
-    /// Reads up to the listed size, ignoring later appends, and returns the newly finished records, without leading
-    /// ones from before `since_ms`. After a failed read, `edges` no longer matches, so the next attempt starts over.
-    fn advance(&mut self, file: &File, entry: &Entry, since_ms: u64) -> io::Result<Vec<LogRecord>> {
+    /// Converts the workbook to CSV. The text is empty if the workbook has a problem.
+    fn workbook_text(&mut self, file: &File, entry: &Entry) -> io::Result<String> {
+        let text = match entry.size {
+            ..=WORKBOOK_BYTES_MAX => self.reader.workbook_text(&read_at(file, 0, entry.size)?),
+            _ => Err(format!(
+                "the workbook has more than {} MiB; split it",
+                WORKBOOK_BYTES_MAX >> 20
+            )),
+        };
+        self.workbook_problem = text.as_ref().err().cloned();
+        Ok(text.unwrap_or_default())
+    }
+
+    /// Reads up to the listed size, ignoring later appends, and returns the newly finished records that `batch` keeps.
+    /// After a failed read, `edges` no longer matches, so the next attempt starts over.
+    fn advance(&mut self, file: &File, entry: &Entry, mut batch: Batch<'_>) -> io::Result<Vec<LogRecord>> {
         if entry.size - self.offset > UNREAD_BYTES_MAX {
             let reason = format!(
                 "it has more than {} MiB; split it into daily files",
@@ -202,8 +236,10 @@ impl Tail {
             return Err(io::Error::other(reason));
         }
         let new_edges = edges(file, self.start, entry.size)?;
-        let mut content = content(file, entry, self.offset)?;
-        let (mut records, mut skipped) = (Vec::new(), 0);
+        let mut content: Box<dyn Read> = match self.is_workbook {
+            true => Box::new(io::Cursor::new(self.workbook_text(file, entry)?)),
+            false => content(file, entry, self.offset)?,
+        };
         while !self.is_cut_short {
             let mut chunk = Vec::new();
             match content.by_ref().take(CHUNK_BYTES).read_to_end(&mut chunk) {
@@ -212,40 +248,36 @@ impl Tail {
                 result => self.is_cut_short = result.is_err(),
             }
             self.reader.push(&chunk);
-            if !is_compressed(entry) {
+            if !is_compressed(entry) && !self.is_workbook {
                 self.zeros.find(&chunk, self.offset);
             }
             self.offset += chunk.len() as u64;
             if self.reader.is_table() {
-                records.extend(self.reader.take_records(entry.modified_ms));
-                if records.len() > OLD_ROWS_MAX {
-                    skipped += skip_old_records(&mut records, since_ms, true);
-                }
+                batch.add_rows(self.reader.take_records(entry.modified_ms))?;
             }
         }
         self.is_cut_short |= is_compressed(entry) && self.offset >= UNREAD_BYTES_MAX;
         (self.fingerprint, self.edges, self.changed_at) = (entry.fingerprint, new_edges, Instant::now());
-        records.extend(self.reader.take_records(entry.modified_ms));
-        let is_archive = skipped > 0 || is_compressed(entry);
-        skipped += skip_old_records(&mut records, since_ms, is_archive);
-        if skipped > 0 {
-            let (name, since) = (&entry.name, time::format_date_time(since_ms));
-            print_stderr(sanitize_text(&format!(
-                "{name}: {skipped} records are from before {since} and are left out; `scanner submit` sends them."
-            )));
-        }
+        batch.records.extend(self.reader.take_records(entry.modified_ms));
         // Where a compressed copy breaks off, its last record must not replace the complete one.
         let mut unfinished = if self.is_cut_short {
             Vec::new()
         } else {
             self.reader.unfinished_records(entry.modified_ms)
         };
-        skip_old_records(&mut unfinished, since_ms, is_archive);
+        batch.finish(&mut unfinished, is_compressed(entry));
+        if batch.skipped > 0 {
+            let (name, skipped, since) = (&entry.name, batch.skipped, time::format_date_time(batch.since_ms));
+            print_stderr(sanitize_text(&format!(
+                "{name}: {skipped} records are from before {since} and are left out; `scanner submit` sends them."
+            )));
+        }
+        self.finished.append(&mut batch.delivered);
         self.unfinished = unfinished
             .into_iter()
             .map(|record| to_group(entry, record, false).1)
             .collect();
-        Ok(records)
+        Ok(batch.records)
     }
 
     fn fingerprints(&self) -> impl Iterator<Item = Fingerprint> {
@@ -254,20 +286,6 @@ impl Tail {
             .flat_map(ScanGroup::fingerprints)
             .chain(self.finished.iter().rev().copied())
     }
-}
-
-/// Drops the leading records that predate `since_ms`, and returns their number. Unless it is an archive, a log with only
-/// older records is left intact, since it must have been copied in deliberately.
-fn skip_old_records(records: &mut Vec<LogRecord>, since_ms: u64, is_archive: bool) -> usize {
-    let is_old = |item: &LogRecord| item.record.captured_at_ms.is_some_and(|at| at < since_ms);
-    let first_recent = records
-        .iter()
-        .position(|item| item.record.captured_at_ms >= Some(since_ms));
-    let end = first_recent.unwrap_or(if is_archive { records.len() } else { 0 });
-    records[..end]
-        .iter()
-        .rposition(is_old)
-        .map_or(0, |last_old| records.drain(..=last_old).count())
 }
 
 impl Logs {
@@ -297,6 +315,8 @@ impl Logs {
         }
         self.non_logs
             .retain(|name, key| listing.get(name).is_some_and(|entry| entry.fingerprint == *key));
+        let is_undelivered = |key: &Fingerprint| journal.is_none_or(|journal| !journal.contains(key));
+        self.undelivered.retain(|key, _| is_undelivered(key));
         let mut failure = None;
         let entries = Vec::from_iter(listing.values().filter(|entry| is_new(entry) && may_be_log(entry)));
         // The second round reads a table that needed the header of its rotated copy.
@@ -314,7 +334,6 @@ impl Logs {
                 failure = failure.or(io_context(&entry.path, "read the file", result).err());
             }
         }
-        let is_undelivered = |key: &Fingerprint| journal.is_none_or(|journal| !journal.contains(key));
         self.undelivered.retain(|key, _| is_undelivered(key));
         let mut groups = self.undelivered.clone();
         for group in self.tails.values().flat_map(|tail| &tail.unfinished) {
@@ -361,8 +380,7 @@ impl Logs {
             self.non_logs.insert(name.clone(), entry.fingerprint);
             return Ok(());
         };
-        let since_ms = journal.filter(|_| !has_grown).map_or(0, |journal| journal.since_ms);
-        let records = tail.advance(&file, entry, since_ms)?;
+        let records = tail.advance(&file, entry, Batch::new(journal, has_grown, self.undelivered.len()))?;
         let previous_write_ms = std::mem::replace(&mut tail.written_ms, entry.corrected_mtime_ms);
         let latest_ms = tail
             .reader
@@ -416,9 +434,12 @@ impl Logs {
                 && now - *since >= grace
                 && !std::mem::replace(is_reported, true)
             {
-                print_stderr(sanitize_text(&format!(
-                    "{name}: a part of this log is unreadable or filled with zeros, and is not screened; check the device."
-                )));
+                print_stderr(sanitize_text(&match &tail.workbook_problem {
+                    Some(problem) => format!("{name} is not screened: {problem}."),
+                    None => format!(
+                        "{name}: a part of this log is unreadable or filled with zeros, and is not screened; check the device."
+                    ),
+                }));
                 count += 1;
             }
         }

@@ -62,9 +62,10 @@ impl PilotService for GrpcServices {
         let log_size = self.core.read_ledger(QUORUM, &rpc).await?.view.log_size;
         let zone = TimeZone::get(&self.core.config.time_zone).unwrap_or(TimeZone::UTC);
         let caller = self.core.reader(&rpc.caller);
+        let locale = self.core.list_locale();
         // Parse the file inside the index read, which limits concurrency and runs off the async threads.
         let previewed = self.queries.index.read(log_size, move |index| {
-            let rows = match results::read(&content) {
+            let rows = match results::read_in(&content, locale) {
                 Ok(rows) => rows,
                 Err(detail) => return Ok(Err(InvalidField::new("content", detail))),
             };

@@ -7,6 +7,7 @@ use std::time::Duration;
 use futures::TryFutureExt as _;
 use portcullis_config::NodeConfig;
 use portcullis_consensus::{Connector, Consensus, Consistency, NotAppliedReason, ProposeError, ReadError, View};
+use portcullis_documents::table::Locale;
 use portcullis_domain::command::{CommandBody, ExternalCommand};
 use portcullis_domain::detail::Detail;
 use portcullis_domain::id::{ClusterId, EntryNo};
@@ -48,6 +49,12 @@ pub(super) struct Core {
 }
 
 impl Core {
+    /// Returns the office's code page and date order, which the configuration has validated.
+    pub(super) fn list_locale(&self) -> Locale {
+        let lists = &self.config.lists;
+        Locale::new(lists.code_page.as_deref(), lists.date_order.as_deref()).unwrap_or_default()
+    }
+
     /// Proposes a client's command and waits for its outcome. Party names are removed from the command first.
     pub(super) fn write(
         &self,

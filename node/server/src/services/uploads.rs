@@ -3,7 +3,8 @@
 
 use futures::future::try_join_all;
 use portcullis_actors::block_in_place;
-use portcullis_documents::number_list::{self, NumberRow};
+use portcullis_documents::number_list::{self, Doubt, NumberRow};
+use portcullis_documents::table::Locale;
 use portcullis_domain::command::ExternalCommand;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_edifact::Format;
@@ -22,17 +23,23 @@ const CONCURRENT_WRITES: usize = 64;
 
 #[portcullis_macros::grpc_service]
 impl UploadService for GrpcServices {
+    async fn remember_columns(
+        &self,
+        request: Request<pb::RememberColumnsRequest>,
+    ) -> Result<Response<pb::RememberColumnsResponse>, Status> {
+        let rpc = RpcContext::from_request(&self.core, &request);
+        super::documents::remember_columns(&self.core, &rpc, request.into_inner())
+            .await
+            .map(Response::new)
+    }
+
     async fn preview_document(
         &self,
         request: Request<pb::PreviewDocumentRequest>,
     ) -> Result<Response<pb::PreviewDocumentResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
-        let document = request
-            .into_inner()
-            .document
-            .ok_or_else(|| invalid(InvalidField::missing("document")))?;
         self.documents
-            .preview(&self.core, &rpc, document)
+            .preview(&self.core, &rpc, request.into_inner())
             .await
             .map(Response::new)
     }
@@ -52,7 +59,7 @@ impl UploadService for GrpcServices {
         request: Request<pb::PreviewGateOutsRequest>,
     ) -> Result<Response<pb::PreviewGateOutsResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
-        let listed = block_in_place(|| read_list(&request.get_ref().content))
+        let listed = block_in_place(|| read_list(&request.get_ref().content, self.core.list_locale()))
             .map_err(|detail| invalid(InvalidField::new("content", detail)))?;
         let view = self.core.read_ledger(pb::Consistency::Quorum.into(), &rpc).await?.view;
         let reader = self.core.reader(&rpc.caller);
@@ -66,6 +73,12 @@ impl UploadService for GrpcServices {
         let rows = listed.into_iter().map(|row| pb::GateOutRow {
             line: row.line,
             text: row.text,
+            doubt: i32::from(match row.doubt {
+                None => pb::gate_out_row::Doubt::Unspecified,
+                Some(Doubt::Hidden) => pb::gate_out_row::Doubt::Hidden,
+                Some(Doubt::NotAnExit) => pb::gate_out_row::Doubt::NotAnExit,
+                Some(Doubt::OtherColumn) => pb::gate_out_row::Doubt::OtherColumn,
+            }),
             ..row.number.map(preview).unwrap_or_default()
         });
         Ok(Response::new(pb::PreviewGateOutsResponse { rows: rows.collect() }))
@@ -108,13 +121,13 @@ impl UploadService for GrpcServices {
     }
 }
 
-fn read_list(content: &[u8]) -> Result<Vec<NumberRow>, String> {
+fn read_list(content: &[u8], locale: Locale) -> Result<Vec<NumberRow>, String> {
     if content.len() > LIST_BYTES_MAX {
         return Err(format!("the list has more than {} MiB; split it", LIST_BYTES_MAX >> 20));
     } else if Format::detect(content, &[]) == Format::Edifact {
         return Err("this is an EDIFACT interchange, which may also report arrivals; send it as a document".to_owned());
     }
-    let rows = number_list::read(content, LIST_ROWS_MAX).map_err(|error| error.to_string())?;
+    let rows = number_list::read_in(content, LIST_ROWS_MAX, locale).map_err(|error| error.to_string())?;
     if rows.len() > LIST_ROWS_MAX {
         Err(format!("the list has more than {LIST_ROWS_MAX} rows; split it"))
     } else if rows.iter().all(|row| row.number.is_none()) {

@@ -52,7 +52,7 @@ impl Entry {
             equipment,
             manifest,
             mut findings,
-        } = container;
+        } = container.with_goods_text_read();
         for finding in equipment.findings() {
             if !findings.contains(&finding) {
                 findings.push(finding);
@@ -157,6 +157,13 @@ fn build_preview(
             ..Preview::default()
         }
     };
+    for entry in &mut preview.containers {
+        entry.findings.extend(entry.manifest.discard_impossible_mass());
+        if let Some(bill) = entry.manifest.joined_bill() {
+            entry.id = format!("bill: {bill}");
+            "for every container of this bill".clone_into(&mut entry.detail);
+        }
+    }
     if preview.containers.len() > CONTAINERS_MAX {
         return Err(files::failure(
             path,
@@ -360,6 +367,7 @@ impl Entry {
                 "mass",
                 join_non_empty([
                     format_kg("cargo", manifest.declared_mass_g()),
+                    format_kg("shared with other containers", manifest.mass_bound_g()),
                     format_kg("tare", manifest.tare_mass_g),
                 ]),
             ),

@@ -4,8 +4,8 @@ use jiff::civil::{Date, Time};
 use jiff::tz::{Offset, TimeZone};
 use jiff::{Span, Timestamp};
 
-use crate::record::EARLIEST_TIME_MS;
 use crate::record::names::date_in;
+use crate::record::time::EARLIEST_TIME_MS;
 
 const MINUTE_MS: i64 = 60_000;
 const HOUR_MS: i64 = 60 * MINUTE_MS;

@@ -4,6 +4,7 @@
 //! The records do not depend on how the bytes are divided into reads, and their ids do not depend on the file's name.
 
 mod clock;
+mod header;
 mod lines;
 mod n42;
 mod portal;
@@ -66,9 +67,29 @@ impl LogReader {
         let format = if texts.iter().any(|text| portal::is_measurement(text)) {
             Format::portal(file_name, mapping)
         } else {
-            Format::Csv(Box::new(CsvLog::recognise(&texts, mapping?)?))
+            let rows = CsvLog::new(mapping?).filter(|rows| texts.iter().any(|text| rows.is_header(text)))?;
+            Format::Csv(Box::new(rows))
         };
         Some(Self { lines, format })
+    }
+
+    /// Returns a reader for the result of [`Self::workbook_text`], or `None` if the mapping describes no table.
+    pub fn for_workbook(mapping: &Mapping) -> Option<Self> {
+        Some(Self {
+            lines: Lines::new(&[], None),
+            format: Format::Csv(Box::new(CsvLog::new(mapping)?)),
+        })
+    }
+
+    /// Converts a workbook's tables to text, which the caller must push to the reader.
+    ///
+    /// # Errors
+    /// Fails if the workbook is damaged, exceeds a limit, is not `.xlsx`, or lacks the mapping's columns.
+    pub fn workbook_text(&self, bytes: &[u8]) -> Result<String, String> {
+        match &self.format {
+            Format::Csv(rows) => rows.workbook_text(bytes),
+            Format::Portal(_) => Err("a portal's daily file must be text".to_owned()),
+        }
     }
 
     /// Returns a reader of the same format, for a log that was truncated or replaced and now starts with `head`.

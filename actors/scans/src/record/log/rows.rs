@@ -1,39 +1,22 @@
-//! Reads each row of a CSV table as a record. Each cell becomes a tree node named after its column, so that a mapping's
-//! paths can select it.
-//!
-//! `portcullis_documents::table` is not used because it needs the whole file and rejects it if any row is invalid.
-//! Here, an invalid row never affects other rows.
+//! Reads each row of a device's table as a record, apart from its totals. An invalid row never affects other rows.
 
+use portcullis_documents::table::RunningSum;
+use portcullis_documents::table::devices::{mentions_total, split_row, workbook_to_csv};
 use portcullis_documents::tree::{Node, Path};
 use portcullis_domain::detail;
 
+use super::header::Header;
 use super::{LogRecord, record_id};
+use crate::record::measurement::PLAUSIBLE_KG;
 use crate::record::{Mapping, Record, container_numbers_in};
 
-const SEPARATORS: [char; 4] = [',', ';', '\t', '|'];
 /// A row that reaches this length with an unclosed quote is reported as malformed.
 const PARTIAL_ROW_BYTES_MAX: usize = 4096;
 /// Two trucks in a row can weigh the same. From this many equal weighings, they no longer pass a check.
 const DOUBTFUL_WEIGHINGS: u32 = 3;
 /// This many are no chance, even in a convoy of equal loads.
 const STUCK_WEIGHINGS: u32 = 5;
-/// Words that label a row of sums, in lower case.
-const TOTAL_WORDS: [&str; 14] = [
-    "total",
-    "totals",
-    "subtotal",
-    "totaux",
-    "totale",
-    "totales",
-    "totaal",
-    "sum",
-    "summe",
-    "suma",
-    "gesamt",
-    "toplam",
-    "итого",
-    "合计",
-];
+const TOTAL_TOLERANCE_KG: f64 = 1.0;
 
 #[derive(Debug, Clone)]
 pub(super) struct CsvLog {
@@ -47,105 +30,17 @@ pub(super) struct CsvLog {
     previous: (String, u64),
     /// The latest gross mass as written, and the number of consecutive tickets that have it.
     gross_mass: (String, u32),
+    gross_sum_kg: RunningSum,
     finished: Vec<LogRecord>,
     /// Whether the next line is the first of a file that has inherited its header.
     is_restarted: bool,
 }
 
-#[derive(Debug, Clone)]
-struct Header {
-    text: String,
-    separator: char,
-    names: Vec<String>,
-}
-
-/// Splits a row into trimmed cells. Returns `None` if the row ends inside quotes.
-fn split(text: &str, separator: char) -> Option<Vec<String>> {
-    let (mut cells, mut cell, mut is_quoted) = (Vec::new(), String::new(), false);
-    let mut characters = text.chars().chain([separator]).peekable();
-    while let Some(character) = characters.next() {
-        match character {
-            '"' if is_quoted && characters.next_if_eq(&'"').is_some() => cell.push('"'),
-            '"' if is_quoted || cell.is_empty() => is_quoted = !is_quoted,
-            _ if character == separator && !is_quoted => cells.push(std::mem::take(&mut cell).trim_end().to_owned()),
-            _ if character.is_whitespace() && cell.is_empty() => {}
-            _ => cell.push(character),
-        }
-    }
-    (!is_quoted).then_some(cells)
-}
-
-fn has_total_label(cells: &[String]) -> bool {
-    let label = cells.iter().find(|cell| !cell.is_empty());
-    label.is_some_and(|label| {
-        label
-            .to_lowercase()
-            .split(|c: char| !c.is_alphanumeric())
-            .any(|word| TOTAL_WORDS.contains(&word))
-    })
-}
-
-impl Header {
-    /// Parses a header line. Returns `None` unless it has the mapping's columns, so that a misspelt column name cannot
-    /// silently drop a value.
-    fn parse(text: &str, separator: char, mapping: &Mapping) -> Option<Self> {
-        let mut names = split(text, separator)?;
-        while names.pop_if(|name| name.is_empty()).is_some() {}
-        let row = Node::from_row(&names, &names);
-        let scalar_paths = [
-            &mapping.time,
-            &mapping.date,
-            &mapping.id,
-            &mapping.gross_mass,
-            &mapping.vehicle_mass,
-        ];
-        let mut required = scalar_paths
-            .into_iter()
-            .flatten()
-            .chain(&mapping.containers)
-            .chain(&mapping.alarms);
-        let is_header =
-            names.len() > 1 && required.all(|path: &Path| path.without_value_predicates().first_text(&row).is_some());
-        is_header.then(|| Self {
-            text: text.to_owned(),
-            separator,
-            names,
-        })
-    }
-
-    fn find(text: &str, mapping: &Mapping) -> Option<Self> {
-        let candidates = SEPARATORS.into_iter().filter(|separator| text.contains(*separator));
-        candidates
-            .filter_map(|separator| Self::parse(text, separator, mapping))
-            .max_by_key(|header| header.names.len())
-    }
-
-    fn matches_column_count(&self, cells: &[String]) -> bool {
-        cells
-            .get(self.names.len()..)
-            .is_some_and(|surplus| surplus.iter().all(String::is_empty))
-    }
-
-    fn row(&self, cells: Option<&[String]>) -> Result<Node, String> {
-        match cells {
-            Some(cells) if self.matches_column_count(cells) => Ok(Node::from_row(&self.names, cells)),
-            Some(cells) => Err(format!(
-                "the row has {} values and the header has {}; check its quotes and separators",
-                cells.len(),
-                self.names.len()
-            )),
-            None => Err("the row ends within quotes; add the closing quote".to_owned()),
-        }
-    }
-}
-
 impl CsvLog {
-    /// Returns a reader if `lines` include a matching header. A time column is required, because the file's
-    /// modification time applies only to the last row.
-    pub(super) fn recognise(lines: &[String], mapping: &Mapping) -> Option<Self> {
-        let is_table = mapping.has_measurements()
-            && mapping.time.is_some()
-            && lines.iter().any(|text| Header::find(text, mapping).is_some());
+    /// Returns a reader if the mapping can describe a table. A time column is required, because the file's modification
+    /// time applies only to the last row.
+    pub(super) fn new(mapping: &Mapping) -> Option<Self> {
+        let is_table = mapping.has_measurements() && mapping.time.is_some();
         is_table.then(|| Self {
             mapping: Mapping {
                 root: None,
@@ -153,6 +48,7 @@ impl CsvLog {
             },
             is_restarted: false,
             header: None,
+            gross_sum_kg: RunningSum::default(),
             gross_mass: (String::new(), 0),
             partial_row: None,
             previous: (String::new(), 0),
@@ -167,7 +63,21 @@ impl CsvLog {
             previous: (String::new(), 0),
             finished: Vec::new(),
             is_restarted: true,
+            gross_sum_kg: RunningSum::default(),
             ..self.clone()
+        }
+    }
+
+    pub(super) fn is_header(&self, line: &str) -> bool {
+        Header::find(line, &self.mapping).is_some()
+    }
+
+    pub(super) fn workbook_text(&self, bytes: &[u8]) -> Result<String, String> {
+        match workbook_to_csv(bytes, |line| self.is_header(line)).map_err(|error| error.to_string())? {
+            text if text.is_empty() => {
+                Err("no sheet has a header with all mapped columns; correct the mapping".to_owned())
+            }
+            text => Ok(text),
         }
     }
 
@@ -180,6 +90,7 @@ impl CsvLog {
         if let Some(header) = Header::find(text, &self.mapping) {
             self.flush_partial_row();
             self.header = Some(header);
+            self.gross_sum_kg.start_section();
             return;
         }
         let Some(header) = &self.header else { return };
@@ -187,13 +98,14 @@ impl CsvLog {
         // After a header with other columns, the old one would give a wrong meaning to each value.
         let is_column = |cell: &String| !cell.is_empty() && header.names.contains(cell);
         if std::mem::take(&mut self.is_restarted)
-            && split(text, separator).is_some_and(|cells| cells.iter().any(is_column))
+            && split_row(text, separator).is_some_and(|cells| cells.iter().any(is_column))
         {
             self.header = None;
             return;
         }
         // A stray quote must not swallow the rows after it.
-        if self.partial_row.is_some() && split(text, separator).is_some_and(|cells| header.matches_column_count(&cells))
+        if self.partial_row.is_some()
+            && split_row(text, separator).is_some_and(|cells| header.matches_column_count(&cells))
         {
             self.flush_partial_row();
         }
@@ -201,7 +113,7 @@ impl CsvLog {
             Some((first, start)) => (first, format!("{start}\n{text}")),
             None => (line_number, text.to_owned()),
         };
-        match split(&text, separator) {
+        match split_row(&text, separator) {
             None if text.len() < PARTIAL_ROW_BYTES_MAX => self.partial_row = Some((line_number, text)),
             Some(cells) if cells.iter().all(String::is_empty) => {}
             cells => self.add_record(line_number, &text, cells.as_deref()),
@@ -215,26 +127,55 @@ impl CsvLog {
         }
     }
 
+    /// Returns whether a row without a container number is a total. Neither a label nor a matching sum is enough if the
+    /// row could be a truck: a haulier may be called Total, and one truck may weigh as much as the two before it.
+    fn is_total(&self, row: &Node, gross_kg: Option<f64>) -> bool {
+        let mapping = &self.mapping;
+        let any =
+            |paths: &[Path], test: fn(&str) -> bool| paths.iter().filter_map(|path| path.first_text(row)).any(test);
+        let has_digit = |text: &str| text.contains(char::is_numeric);
+        let is_value = |text: &str| text.contains(char::is_numeric) && !mentions_total(text);
+        let summed_rows = gross_kg
+            .and_then(|kg| self.gross_sum_kg.rows_summing_to(kg, TOTAL_TOLERANCE_KG))
+            .unwrap_or(0);
+        let is_too_heavy = gross_kg.is_some_and(|kg| kg > *PLAUSIBLE_KG.end());
+        if any(&mapping.alarms, |_| true) {
+            return false;
+        } else if summed_rows > 1 && is_too_heavy {
+            return true;
+        } else if any(mapping.id.as_slice(), is_value) || any(&mapping.plates, has_digit) {
+            return false;
+        }
+        let key_columns = [
+            mapping.id.as_slice(),
+            mapping.date.as_slice(),
+            mapping.time.as_slice(),
+            &mapping.containers,
+        ];
+        let has_key_label = key_columns.into_iter().any(|paths| any(paths, mentions_total));
+        let has_label = || row.children.iter().any(|cell| mentions_total(&cell.text));
+        if any(mapping.time.as_slice(), is_value) || any(&mapping.containers, is_value) {
+            // This may be the time of printing, or a count.
+            return has_key_label && summed_rows > 0;
+        }
+        has_key_label || summed_rows > 1 || ((summed_rows == 1 || is_too_heavy || gross_kg.is_none()) && has_label())
+    }
+
     fn add_record(&mut self, line: u64, text: &str, cells: Option<&[String]>) {
         let (Some(header), mapping) = (&self.header, &self.mapping) else {
             return;
         };
         let row = header.row(cells);
-        let time = row.as_ref().ok().and_then(|row| mapping.time_text(row));
-        let names_vehicle = |row: &Node| {
-            let mut texts = mapping
-                .id
-                .iter()
-                .chain(&mapping.plates)
-                .filter_map(|path| path.first_text(row));
-            texts.any(|text| !has_total_label(&[text.to_owned()]))
-        };
-        if cells.is_some_and(has_total_label)
-            && !row.as_ref().is_ok_and(names_vehicle)
-            && time.is_none_or(|time| mapping.parse_time(&time).is_err())
-            && container_numbers_in(text).is_empty()
-        {
-            return;
+        // A total row often has fewer cells than the header.
+        let short_row = cells
+            .filter(|_| row.is_err())
+            .map(|cells| Node::from_row(&header.names, cells));
+        if let Some(row) = row.as_ref().ok().or(short_row.as_ref()) {
+            let gross_kg = mapping.stated_gross_kg(row);
+            if container_numbers_in(text).is_empty() && self.is_total(row, gross_kg) {
+                return self.gross_sum_kg.start_section();
+            }
+            gross_kg.into_iter().for_each(|kg| self.gross_sum_kg.add(kg));
         }
         let has_partial_weighing = row.as_ref().is_ok_and(|row| mapping.has_unreadable_vehicle_mass(row));
         // Identify a row by the device's own id (its ticket number) if possible, so that a corrected row updates the

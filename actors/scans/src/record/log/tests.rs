@@ -359,3 +359,88 @@ proptest! {
         }
     }
 }
+
+const SCALE: &str = "id = 'Ticket'\ntime = 'Time'\ntime_zone = 'UTC'\ncontainers = ['Container']\nplates = ['Plate']\n\
+                     gross_mass = 'Gross'\nmass_unit = 'kg'\n";
+
+#[test]
+fn totals_are_skipped_in_any_language_and_trucks_never() {
+    for (last_rows, trucks) in [
+        ("TOTAL;;;;60900;", 0),
+        ("Yhteensä;;;;60900;", 0),
+        (";;;;60,9 t", 0),
+        ("المجموع;;;;٦٠٩٠٠;", 0),
+        ("Total (2);2026-03-01 18:00;;;60900;", 0),
+        ("Total;;;;99000;", 0),
+        (
+            "Razem;;;;60900;\n3;;;;20000;\n4;;;;21000;\nRazem;;;;41000;\nRazem;;;;101900;",
+            2,
+        ),
+        ("3;;;;150000;\n3;2026-03-01 18:00;;;210900;", 1),
+        ("3;;;;60900;", 1),
+        (";2026-03-01 12:09;;;60900;Total", 1),
+        (";1?:09;;;60900;Total", 1),
+        ("Total;;TSTU5600011;;60900;", 1),
+        (";;;SUM 123;60900;", 1),
+        (";;;;25000;Total SA", 1),
+        (";;;;31000;", 1),
+    ] {
+        let text = format!("Ticket;Time;Container;Plate;Gross;Firm\n1;{NOON};;;29900;\n2;{NOON};;;31000;\n{last_rows}");
+        assert_eq!(read(text, SCALE).len(), 2 + trucks, "{last_rows}");
+    }
+}
+
+#[test]
+fn one_mapping_reads_tickets_in_every_language() {
+    for text in [
+        "N° de ticket;Date et heure;N° Conteneur;Immatriculation;Poids brut (kg)\n1;1 mars 2026 12h00;TSTU5600011;X1;29 900",
+        "Boleta;Fecha y hora;Contenedor;Placa;Peso bruto\n1;1 de marzo de 2026 12:00;TSTU5600011;X1;29,9 toneladas",
+        "Talão;Data/Hora;Contêiner;Matrícula;Bruto\n1;01-mar-2026 12:00;TSTU5600011;X1;29900 quilos",
+        "Wiegeschein-Nr.;Zeit;Container;Kennzeichen;Brutto\n1;1. März 2026 12:00;TSTU5600011;X1;29900",
+        "رقم التذكرة;الوقت;رقم الحاوية;رقم اللوحة;الوزن القائم\n١;٢٠٢٦/٠٣/٠١ ١٢:٠٠ م;TSTU٥٦٠٠٠١١;X1;٢٩٬٩٠٠ كغ",
+    ] {
+        let record = read(text, SCALE).remove(0).record;
+        assert_eq!(measurement_or_problems(&record), r#"{"gross_kg":29900}"#, "{text}");
+        assert_eq!(
+            (record.captured_at_ms, record.span.after_ms),
+            (Some(unix_ms(NOON)), 60_000),
+            "{text}"
+        );
+        assert_eq!(
+            [record.containers, record.plates].concat(),
+            ["TSTU5600011", "X1"],
+            "{text}"
+        );
+    }
+    for masses in ["Brut (lb)", "Brut;Poids brut", "Poids net"] {
+        let header = format!("Ticket;Heure;Conteneur;{masses}\n");
+        assert_eq!(read_in_chunks(header.as_bytes(), "log", SCALE, NOON, 7), None);
+    }
+}
+
+#[test]
+fn ambiguous_ticket_date_needs_the_date_order() {
+    let record = |date: &str, setting: &str| {
+        read(
+            format!("Ticket;Time;Container;Gross\n1;{date} 12:00;;29900\n"),
+            &format!("{SCALE}{setting}"),
+        )
+        .remove(0)
+        .record
+    };
+    for (date, setting) in [
+        ("01/03/2026", "date_order = 'day-first'"),
+        ("3/1/26", "date_order = 'month-first'"),
+    ] {
+        assert_eq!(record(date, setting).captured_at_ms, Some(unix_ms(NOON)));
+    }
+    assert!(record("01/03/2026", "").problems[0].contains("set date_order"));
+    assert_eq!(record("26/03/01", "").captured_at_ms, None);
+    for setting in ["date_order = 'dmy'", "date_order = 'day-first'\ntime_format = '%s'"] {
+        assert!(
+            Mapping::parse(&format!("{SCALE}{setting}"))
+                .unwrap_err()
+                .starts_with("date_order")
+        );
+    }
+}

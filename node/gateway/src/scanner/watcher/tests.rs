@@ -1,5 +1,6 @@
 mod device_health;
 mod file_servers;
+mod tables;
 
 use std::fs;
 use std::io::Write as _;

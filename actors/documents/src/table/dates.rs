@@ -1,29 +1,20 @@
 //! Parses the date and time formats found in spreadsheets. The order of day and month is never guessed.
 
-use chrono::NaiveDate;
+use chrono::{DateTime, NaiveDate};
 use portcullis_domain::id::Timestamp;
 
-const MONTHS: [&str; 12] = [
-    "january",
-    "february",
-    "march",
-    "april",
-    "may",
-    "june",
-    "july",
-    "august",
-    "september",
-    "october",
-    "november",
-    "december",
-];
+use crate::decimal::ascii_digits;
+use crate::vocabulary;
+
+/// Longer text is not a date.
+const DATE_BYTES_MAX: usize = 200;
 /// 1970-01-01 as a spreadsheet serial date, which counts days.
 const EPOCH_SERIAL: f64 = 25_569.0;
 
 /// Parses a date with an optional time, in UTC unless it has an offset. `day_first` disambiguates dates like
 /// `01/02/2027`.
-pub(super) fn parse(text: &str, day_first: bool) -> Option<Timestamp> {
-    let text = text.to_ascii_lowercase();
+pub(crate) fn parse(text: &str, day_first: bool) -> Option<Timestamp> {
+    let text = normalize(text)?;
     // Accept serial dates from the years 2000 to 2099.
     if let Ok(serial) = text.parse::<f64>()
         && (36_526.0..73_051.0).contains(&serial)
@@ -34,7 +25,7 @@ pub(super) fn parse(text: &str, day_first: bool) -> Option<Timestamp> {
         None => (text.as_str(), 0),
         Some(colon) => {
             let date = text[..colon].trim_end_matches(|c: char| c.is_ascii_digit());
-            (date.trim_end_matches('t'), parse_time(&text[date.len()..])?)
+            (date, parse_time(&text[date.len()..])?)
         }
     };
     let midnight = parse_date(date, day_first)?.and_hms_opt(0, 0, 0)?.and_utc().timestamp();
@@ -42,36 +33,68 @@ pub(super) fn parse(text: &str, day_first: bool) -> Option<Timestamp> {
 }
 
 /// Returns whether the day comes before the month. Returns `None` if the date is valid in both orders or in neither.
-pub(super) fn infer_day_first(text: &str) -> Option<bool> {
+pub(crate) fn infer_day_first(text: &str) -> Option<bool> {
     let [day_first, month_first] = [true, false].map(|order| parse(text, order).is_some());
     (day_first != month_first).then_some(day_first)
 }
 
+/// Rewrites a date with a time of day as ISO 8601. The result has seconds or a zone only if `text` has them.
+pub fn to_iso_time(text: &str, day_first: bool) -> Option<String> {
+    let at = DateTime::from_timestamp_millis(parse(text, day_first)?.0.try_into().ok()?)?.naive_utc();
+    let text = normalize(text)?;
+    let after_minutes = text.split_once(':')?.1.trim_start_matches(|c: char| c.is_ascii_digit());
+    let length = if after_minutes.starts_with(':') { 8 } else { 5 };
+    let has_zone = ["+", "-", "z", "utc", "gmt"]
+        .iter()
+        .any(|zone| after_minutes.contains(zone));
+    Some(format!(
+        "{}T{:.length$}{}",
+        at.date(),
+        at.time().to_string(),
+        if has_zone { "Z" } else { "" }
+    ))
+}
+
+/// Converts to lower case and ASCII digits, and `10h30` to `10:30`.
+fn normalize(text: &str) -> Option<String> {
+    let mut text = (text.len() <= DATE_BYTES_MAX).then(|| ascii_digits(text).to_ascii_lowercase())?;
+    if let Some(at) = text
+        .as_bytes()
+        .windows(3)
+        .position(|run| matches!(run, [b'0'..=b'9', b'h', b'0'..=b'9']))
+    {
+        text.replace_range(at + 1..at + 2, ":");
+    }
+    Some(text)
+}
+
+/// Returns the numbers and the month's name in a date, without weekdays, ordinal endings and words such as "de".
+fn date_parts(text: &str) -> Vec<String> {
+    let characters = Vec::from_iter(text.chars());
+    let runs = characters.chunk_by(|a, b| a.is_ascii_digit() == b.is_ascii_digit());
+    let parts = runs.map(|run| {
+        let mut words = vocabulary::words(&String::from_iter(run));
+        words.retain(|word| !vocabulary::is("date-filler", word));
+        words.join(" ")
+    });
+    let mut parts = Vec::from_iter(parts.filter(|part| !part.is_empty()));
+    // Before a complete date, this is Tuesday in French or Spanish, not March.
+    if parts.len() == 4 && parts[0] == "mar" {
+        parts.remove(0);
+    }
+    parts
+}
+
 fn parse_date(text: &str, day_first: bool) -> Option<NaiveDate> {
-    let is_weekday = |part: &str| {
-        ["mon", "tue", "wed", "thu", "fri", "sat", "sun"]
-            .iter()
-            .any(|day| part.starts_with(day))
-    };
-    let parts = text.split(|c: char| !c.is_ascii_alphanumeric());
-    let parts: Vec<&str> = parts.filter(|part| !part.is_empty() && !is_weekday(part)).collect();
-    let month = |part: &str| {
-        (1..)
-            .zip(MONTHS)
-            .find(|(_, name)| part.len() >= 3 && name.starts_with(part))
-            .map(|(month_number, _)| month_number)
-    };
-    let number = |part: &str| {
-        let without_ordinal_suffix = ["st", "nd", "rd", "th"]
-            .iter()
-            .find_map(|ending| part.strip_suffix(ending));
-        without_ordinal_suffix.unwrap_or(part).parse::<u32>().ok()
-    };
+    let parts = date_parts(text);
+    let parts = Vec::from_iter(parts.iter().map(String::as_str));
+    let number = |part: &str| part.parse::<u32>().ok();
+    let month = |part: &str| vocabulary::find("month", part).and_then(number);
     let (year, month, day) = match parts[..] {
-        [compact] if compact.len() == 8 => (&compact[..4], number(&compact[4..6])?, &compact[6..]),
-        [year, middle, day]
-            if year.len() == 4 && number(year).is_some() && year.ends_with(|c: char| c.is_ascii_digit()) =>
-        {
+        [compact] if compact.len() == 8 && compact.is_ascii() => {
+            (&compact[..4], number(&compact[4..6])?, &compact[6..])
+        }
+        [year, middle, day] if year.len() == 4 && number(year).is_some() => {
             (year, month(middle).or(number(middle))?, day)
         }
         [day, name, year] | [name, day, year] if month(name).is_some() => (year, month(name)?, day),
@@ -101,8 +124,8 @@ fn parse_time(text: &str) -> Option<i64> {
     let (hour, minute, second) = (parts.next()??, parts.next()??, parts.next().unwrap_or(Some(0))?);
     let (hour, offset) = match rest.trim() {
         "" | "z" | "utc" | "gmt" => (hour, 0),
-        "am" if hour <= 12 => (hour % 12, 0),
-        "pm" if hour <= 12 => (hour % 12 + 12, 0),
+        half if hour <= 12 && vocabulary::is("before-noon", half) => (hour % 12, 0),
+        half if hour <= 12 && vocabulary::is("after-noon", half) => (hour % 12 + 12, 0),
         zone => {
             let digits = zone.strip_prefix(['+', '-'])?.replace(':', "");
             let digits = Some(digits).filter(|digits| matches!(digits.len(), 2 | 4))?;
