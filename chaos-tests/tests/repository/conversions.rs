@@ -25,6 +25,7 @@ const EXCEPTIONS: &[(&str, &str, &str)] = &[
     ("services/access.rs", "explain", "evaluates the server's RBAC table"),
     ("services/cluster.rs", "describe_node", "reads live Raft and heartbeat state; wire encodes the ledger's record"),
     ("services/cluster.rs", "encode_stages", "converts portcullis-consensus's `CommitStages`"),
+    ("services/documents/columns.rs", "choose_columns", "converts portcullis-documents's `ColumnPreview`"),
     ("services/documents/interchange.rs", "declined", "builds the server's `Item`; wire encodes the detail"),
     ("services/documents/interchange.rs", "function_and_revision", "converts portcullis-edifact's `MessageFunction`"),
     ("services/documents/read.rs", "declined", "builds the server's `Item`; wire encodes the detail"),

@@ -29,6 +29,7 @@ pub(crate) fn routes() -> Router<Backend> {
         .route("/case/{inspection}", get(page))
         .route("/case/{inspection}/decision", post(decide))
         .route("/case/{inspection}/image", get(viewer::image))
+        .route("/originals/{digest}", get(crate::originals::download))
         .route("/case/{inspection}/similar", get(compare::similar_cases_page))
         .route("/case/{inspection}/comparable", get(compare::candidate_thumbnails))
         .route("/case/{inspection}/compare", get(compare::page))
@@ -107,6 +108,7 @@ async fn show(api: ApiClient, frame: Frame, inspection: u64, fields: &Fields, re
         true => Box::pin(targeting::hits(api, &frame, inspection)).await,
         false => Markup::default(),
     };
+    let originals = Box::pin(crate::originals::section(api, &frame, case)).await;
     let related = Box::pin(bills::related_containers_section(api, &frame, case)).await;
     let verdicts = Box::pin(image_verdicts::section(api, &frame, case)).await;
     let has_adverse_image = image_verdicts::is_adverse(case);
@@ -128,7 +130,7 @@ async fn show(api: ApiClient, frame: Frame, inspection: u64, fields: &Fields, re
                 (render_header(&frame, case, &links, casework.radiation.is_some()))
                 div data-live="radiation" { (notes::radiation_section(&casework)) (crate::air::case_warning(case)) }
                 @if let Some(casework_error) = &casework_error { div role="alert" { b { (say!("casework-unreadable")) } (casework_error) } }
-                div data-live="controls" { (watchlist_hits) @if show_grounds_first { (grounds) } }
+                div data-live="controls" { (watchlist_hits) (originals) @if show_grounds_first { (grounds) } }
                 @if let Some(scan) = scans.first() { (image_section(api, case, scan, &casework.notes, tools()).await) }
                 div.declared data-live="declared" { (declaration::goods(case)) (selection::parties(api, &frame, case, search::trader_url).await) }
             }

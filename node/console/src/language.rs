@@ -353,7 +353,8 @@ mod tests {
     use super::*;
 
     /// Key prefixes of the messages that translate API codes.
-    const CODE_PREFIXES: [&str; 12] = [
+    const CODE_PREFIXES: [&str; 13] = [
+        "meaning-",
         "detail-",
         "gas-",
         "recovery-detail-",

@@ -80,6 +80,7 @@ mod material;
 mod me;
 mod multipart;
 mod notes;
+mod originals;
 mod people;
 mod pilot;
 mod policies;
@@ -207,6 +208,7 @@ fn static_files() -> Router {
         .route("/xray.js", script("import './viewer/embedded.js';"))
         .merge(modules)
         .route("/changes.js", script(include_str!("../assets/changes.js")))
+        .route("/columns.js", script(include_str!("../assets/columns.js")))
         .route("/case.js", script(include_str!("../assets/case.js")))
         .route("/today.js", script(include_str!("../assets/today.js")))
         .route("/photos.js", script(include_str!("../assets/photos.js")))

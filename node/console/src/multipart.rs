@@ -11,8 +11,8 @@ use tonic::codegen::tokio_stream::StreamExt as _;
 
 /// From RFC 2046.
 const MAX_BOUNDARY_BYTES: usize = 70;
-/// Enough for all photos of an inspection, plus a few fields.
-const MAX_PARTS: usize = 80;
+/// Enough for a menu for each column of a list, plus a few fields.
+const MAX_PARTS: usize = 272;
 const MAX_PART_HEADER_BYTES: usize = 4096;
 /// The longest allowed pause between chunks. Routes that receive files must be listed in the server's `UPLOAD_PATHS`,
 /// so that the usual request timeout does not cut off a slow upload.

@@ -2,6 +2,7 @@
 //!
 //! Previews are stateless. The confirmation form carries the previewed data, so any node can handle it.
 
+mod columns;
 mod document;
 mod gate_outs;
 mod results;
@@ -29,6 +30,7 @@ pub(crate) fn routes() -> Router<Backend> {
     Router::new()
         .route("/uploads", get(overview))
         .route("/uploads/list", get(overview).post(document::preview))
+        .route(columns::PREVIEW_PATH, get(overview).post(document::preview))
         .route("/uploads/list/confirm", get(overview).post(document::confirm))
         .route("/uploads/gate-outs", get(overview).post(gate_outs::preview))
         .route("/uploads/gate-outs/confirm", get(overview).post(gate_outs::confirm))

@@ -14,6 +14,10 @@ const CONTAINER: &str = "TEMU3412100";
 async fn send(port: &TestSeaport, user: &str, page: &str, arguments: &[&str], code: u16) -> String {
     // Send confirmations to a different node than previews.
     let address = &port.addresses[usize::from(page.ends_with("confirm"))];
+    fetch(port, user, &format!("{address}/uploads{page}"), arguments, code).await
+}
+
+async fn fetch(port: &TestSeaport, user: &str, page: &str, arguments: &[&str], code: u16) -> String {
     let output = Command::new("curl")
         .args([
             "-sS",
@@ -26,7 +30,7 @@ async fn send(port: &TestSeaport, user: &str, page: &str, arguments: &[&str], co
         ])
         .args(["--cert", &port.path(&format!("person-{user}.pem"))])
         .args(arguments)
-        .arg(format!("https://{address}/uploads{page}"))
+        .arg(format!("https://{page}"))
         .output()
         .await
         .unwrap();
@@ -186,4 +190,165 @@ async fn a_clerk_uploads_a_list_a_scan_and_gate_outs_and_cannot_release_the_scan
     send(&port, "kim", "/watchlist", &import, 403).await;
     let result = send(&port, "ben", "/watchlist", &import, 200).await;
     assert!(result.contains("local is imported. Entries: 1."), "{result}");
+}
+
+/// Returns the text between the first `start` and the next quotation mark.
+fn value_after<'a>(page: &'a str, start: &str) -> &'a str {
+    let (_, rest) = page.split_once(start).unwrap_or_else(|| panic!("no {start}: {page}"));
+    rest.split('"').next().unwrap()
+}
+
+async fn preview_list(port: &TestSeaport, user: &str, rows: &str, code: u16) -> String {
+    let list = file_upload_arg(port, "list.csv", rows);
+    send(
+        port,
+        user,
+        "/list",
+        &["-F", &list, "-Fterminal=T1", "-Frequest=p"],
+        code,
+    )
+    .await
+}
+
+/// Returns curl's arguments for a preview's form, with its first menus set to `meanings`.
+fn preview_form(preview: &str, meanings: &[&str]) -> Vec<String> {
+    let hidden = ["request", "terminal", "content", "previewed"].into_iter();
+    let hidden = hidden.filter(|name| preview.contains(&format!("name=\"{name}\"")));
+    let menus = preview.split("<select name=\"column-").skip(1).zip(meanings);
+    let menus = menus.map(|(menu, meaning)| format!("-Fcolumn-{menu:.64}={meaning}"));
+    Vec::from_iter(
+        hidden
+            .map(|name| format!("-F{}", form_field(preview, name)))
+            .chain(menus),
+    )
+}
+
+async fn submit(port: &TestSeaport, step: &str, form: &[String], code: u16) -> String {
+    let arguments = Vec::from_iter(form.iter().map(String::as_str));
+    send(port, "kim", &format!("/list/{step}"), &arguments, code).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: scanners"]
+async fn chosen_columns_are_remembered_for_the_office_and_never_hide_text_silently() {
+    if !has_program("curl").await {
+        return;
+    }
+    let mut port = TestSeaport::launch().await;
+    port.issue_certificate(&port.path("pki"), "person", "kim").await;
+    port.grant("person/kim", "clerk", &["--terminal", "T1"]).await;
+    port.grant("person/ben", "clerk", &[]).await;
+
+    let rows = format!("Kasten;Ladegut;<i>Zusatz\n{CONTAINER};Green coffee;<b>paid in full\n");
+    let refused = preview_list(&port, "kim", &rows, 422).await;
+    assert!(
+        refused.contains("&lt;i&gt;Zusatz") && refused.contains("&lt;b&gt;paid in full"),
+        "{refused}"
+    );
+    assert!(!refused.contains("Confirm list"), "{refused}");
+    for option in refused.split("<option value=\"").skip(1) {
+        let (meaning, label) = option.split_once("\">").unwrap();
+        assert!(label.starts_with(char::is_uppercase), "{meaning} has no label");
+    }
+    submit(&port, "columns", &preview_form(&refused, &["no such meaning"]), 422).await;
+    let meanings = ["container", "goods", "ignore"];
+    let preview = submit(&port, "columns", &preview_form(&refused, &meanings), 200).await;
+    assert_eq!(preview.matches("Will be remembered").count(), 3, "{preview}");
+    // Neither a choice that was not previewed nor an ignored column without its tick is applied.
+    submit(
+        &port,
+        "confirm",
+        &preview_form(&preview, &["container", "goods", "seal"]),
+        422,
+    )
+    .await;
+    let mut form = preview_form(&preview, &meanings);
+    submit(&port, "confirm", &form, 422).await;
+    form.push("-Faccept=on".to_owned());
+    let result = submit(&port, "confirm", &form, 200).await;
+    assert!(
+        result.contains("New case") && result.contains("is remembered"),
+        "{result}"
+    );
+    assert!(submit(&port, "confirm", &form, 200).await.contains("Sent before"));
+
+    for node in &mut port.nodes {
+        node.kill().await.unwrap();
+    }
+    port.start(true);
+    port.wait_for_administrator().await;
+    let rows = "LADEGUT;kasten;<i>Zusatz\nTea;MSKU1234565;and rifles\n";
+    let preview = preview_list(&port, "ben", rows, 200).await;
+    assert_eq!(preview.matches(">Remembered<").count(), 3, "{preview}");
+    assert!(
+        preview.contains("“and rifles”, is set to “Ignore everything”"),
+        "{preview}"
+    );
+    submit(&port, "confirm", &preview_form(&preview, &[]), 422).await;
+
+    let meanings = ["goods", "container", ""];
+    let preview = submit(&port, "columns", &preview_form(&preview, &meanings), 200).await;
+    submit(&port, "confirm", &preview_form(&preview, &meanings), 200).await;
+    let preview = preview_list(&port, "ben", rows, 200).await;
+    assert_eq!(preview.matches(">Remembered<").count(), 2, "{preview}");
+    assert!(preview.contains("Not recognised"), "{preview}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: scanners"]
+async fn only_officers_see_the_quoted_original_until_it_is_erased() {
+    if !has_program("curl").await {
+        return;
+    }
+    let port = TestSeaport::launch().await;
+    port.issue_certificate(&port.path("pki"), "person", "kim").await;
+    for role in ["clerk", "viewer", "auditor", "privacy-officer"] {
+        port.grant("person/kim", role, &[]).await;
+    }
+    port.grant("person/ben", "officer", &[]).await;
+    // The finding's line holds another container in the second file, which must not be quoted.
+    let header = "Container,Goods,Consignee,B/L,Zusatz";
+    let first = format!("{header}\n{CONTAINER},Tea,Nordlicht GmbH,BL1001,<b>for Wilma Berg\n");
+    let second = format!("{header}\nMSKU1234565,Rice,Acme Ltd,BL1002,other text\n{CONTAINER},Rice,Acme Ltd,BL1003,\n");
+    let mut numbers = Vec::new();
+    for rows in [&first, &second] {
+        let preview = preview_list(&port, "kim", rows, 200).await;
+        let result = submit(&port, "confirm", &preview_form(&preview, &[]), 200).await;
+        numbers.push(value_after(&result, "href=\"/case/").to_owned());
+    }
+    let node = &port.addresses[1];
+    let case = format!("{node}/case/{}", numbers[0]);
+    let page = fetch(&port, "ben", &case, &[], 200).await;
+    assert!(
+        page.contains("E2 Zusatz") && page.contains("&lt;b&gt;for Wilma Berg"),
+        "{page}"
+    );
+    assert!(!page.contains("other text"), "{page}");
+    let digest = value_after(&page, "href=\"/originals/");
+    let log = port.access_log("person-ana", &[]).await;
+    let is_quote = |look: &serde_json::Value| look["name"] == "person/ben" && look["detail"] == digest;
+    assert!(log["looks"].as_array().unwrap().iter().any(is_quote), "{log}");
+
+    let link = format!("{node}/originals/{digest}");
+    let file = fetch(&port, "ben", &link, &["-i"], 200).await;
+    assert!(
+        file.contains("content-disposition: attachment") && file.contains(&first),
+        "{file}"
+    );
+    fetch(&port, "kim", &link, &[], 403).await;
+    let page = fetch(&port, "kim", &case, &[], 200).await;
+    assert!(!page.contains("Wilma") && !page.contains("/originals/"), "{page}");
+
+    let erase = ["privacy", "erase", "Nordlicht GmbH", "--force", "--reason", "request"];
+    port.run_as("person-kim", &erase).await.ok_json();
+    let page = fetch(&port, "ben", &case, &[], 200).await;
+    assert!(
+        page.contains("The original was erased") && !page.contains("Wilma"),
+        "{page}"
+    );
+    assert!(
+        fetch(&port, "ben", &link, &[], 404)
+            .await
+            .contains("The original was erased")
+    );
 }

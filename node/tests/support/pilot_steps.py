@@ -379,6 +379,29 @@ def check_week_4(office: Office) -> None:
     office.senior.sees("#criterion-exits", "Unacknowledged alarms: 0")
 
 
+def choose_columns_and_read_the_original(office: Office) -> None:
+    admin, officer, text = office.admin, office.officer, f"pour Ana Berg {MARKUP}"
+    rows = [["Container", "Ladegut", "Caisse", "Zusatz"], [container_number(23), "Green coffee", "payé", text]]
+    file = workbook("own-headers", rows)
+    admin.navigate("Uploads")
+    admin.submit("Preview list", {}, file)
+    admin.page.get_by_label("Ladegut").select_option("goods")
+    admin.sees("#upload-preview", "Green coffee")
+    admin.page.get_by_label("Caisse").select_option("ignore")
+    admin.page.check("#unscreened-columns input")
+    admin.press("Confirm list")
+    case = admin.page.get_attribute("#upload-results a.case-link", "href") or ""
+    admin.navigate("Uploads")
+    admin.submit("Preview list", {}, file)
+    admin.sees("#columns tr:has-text('Ladegut')", "Remembered")
+    admin.sees("#unscreened-columns", "payé")
+    officer.waits_for(case, "#originals blockquote", text)
+    with officer.page.expect_download() as download:
+        officer.page.click("#originals a")
+    assert download.value.suggested_filename.endswith(".xlsx")
+    assert download.value.path().read_bytes() == file["buffer"]
+
+
 def add_nodes_and_run_a_drill(office: Office) -> None:
     with office.site.added_node(2), office.site.added_node(3):
         office.site.run("drill", "run", "leader-lost", "--to", "reports")
@@ -413,5 +436,6 @@ STEPS: list[Callable[[Office], None]] = [
     a_hold_stops_the_gate,
     two_officers_lift_the_hold,
     check_week_4,
+    choose_columns_and_read_the_original,
     add_nodes_and_run_a_drill,
 ]

@@ -148,6 +148,8 @@ impl Audience {
             | E::NoteRetracted { .. }
             | E::Reassigned { .. }
             | E::SafetyInstructionSet { .. }
+            | E::ColumnsRemembered { .. }
+            | E::BillCargoRecorded { .. }
             | E::PolicyProposed { .. }
             | E::PolicyApproved { .. }
             | E::RolloutStarted { .. }

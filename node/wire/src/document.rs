@@ -131,6 +131,16 @@ pub fn decode_digest(sha256: &[u8]) -> Result<Digest, InvalidField> {
     invalid::digest("sha256", sha256)
 }
 
+/// Encodes a finding with the place and text of each passage that it refers to.
+pub fn encode_quote(finding: &Finding, passages: Vec<(String, String)>, is_complete: bool) -> pb::DocumentQuote {
+    let encode_passage = |(place, text)| pb::document_quote::Passage { place, text };
+    pb::DocumentQuote {
+        finding: Some(encode_finding(finding)),
+        passages: passages.into_iter().map(encode_passage).collect(),
+        incomplete: !is_complete,
+    }
+}
+
 /// Marks a container as skipped or refused.
 pub fn mark_declined(result: &mut pb::ContainerResult, outcome: Effect, reason: &str, detail: String) {
     mark_declined_typed(result, outcome, reason, Detail::verbatim(detail));

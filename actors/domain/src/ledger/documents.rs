@@ -74,6 +74,7 @@ impl Ledger {
             } => self.report_refused_document(by, terminal, document, &reason),
             // A report produces several events, so `apply_request` handles it.
             DocumentCommand::Report(_) => Decision::no_change(Answer::Done),
+            DocumentCommand::RememberColumns(choices) => self.remember_columns(choices),
             DocumentCommand::Restow(equipment) => self.record_restow(by, equipment),
             DocumentCommand::Store(document) => Decision::event(Event::DocumentStored(document)),
         }
@@ -156,7 +157,8 @@ impl Ledger {
             });
         };
         let is_cancelled = |other: usize| case.findings.contains(&cancelled_plan_finding(&stored[other]));
-        let is_last = (0..stored.len()).all(|other| other == index || is_cancelled(other));
+        let mut naming_container = (0..stored.len()).filter(|other| stored[*other].joined_bill().is_none());
+        let is_last = naming_container.all(|other| other == index || is_cancelled(other));
         self.remove_document(case, index, is_last, message_reference)
     }
 

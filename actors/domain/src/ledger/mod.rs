@@ -16,6 +16,7 @@ mod cases;
 mod casework;
 mod checks;
 mod cluster;
+mod column_choices;
 mod digest_map;
 mod documents;
 mod drift;

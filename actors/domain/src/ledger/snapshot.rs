@@ -180,6 +180,12 @@ impl Canonical for Ledger {
         if self.is_rule_active(Rule::PassesFollowVehicles) {
             self.scans.traffic.put_vehicles(out);
         }
+        if self.is_rule_active(Rule::ColumnsAreRemembered) {
+            self.column_choices.put(out);
+        }
+        if self.is_rule_active(Rule::BillsSpanContainers) {
+            self.reconciliation.bills.put(out);
+        }
     }
 
     fn take(reader: &mut Reader<'_>) -> Result<Self, CodecError> {
@@ -258,6 +264,7 @@ impl Canonical for Ledger {
             image_reviews: ImageReviewState::default(),
             unlogged_release_changes: imbl::OrdSet::new(),
             missed_checks: OrdMap::new(),
+            column_choices: OrdMap::new(),
         };
         if version.is_some() != (ledger.version > Version::V1.number()) {
             let detail = format!("a snapshot of version {} does not have this format", ledger.version);
@@ -373,6 +380,12 @@ impl Canonical for Ledger {
         }
         if ledger.is_rule_active(Rule::PassesFollowVehicles) {
             ledger.scans.traffic.take_vehicles(reader)?;
+        }
+        if ledger.is_rule_active(Rule::ColumnsAreRemembered) {
+            ledger.column_choices = Canonical::take(reader)?;
+        }
+        if ledger.is_rule_active(Rule::BillsSpanContainers) {
+            ledger.reconciliation.bills = Canonical::take(reader)?;
         }
         ledger.agency_holds.rebuild_bill_index();
         ledger.restore_pinned_responses();

@@ -129,6 +129,8 @@ pub struct Ledger {
     pub(super) unlogged_release_changes: imbl::OrdSet<InspectionNo>,
     /// The devices that have recently missed a check.
     pub(super) missed_checks: OrdMap<DeviceId, super::checks::MissedChecks>,
+    /// The chosen meaning of list headers, by the header's digest. Empty before cluster version 7.
+    pub(super) column_choices: OrdMap<Digest, String>,
 }
 
 impl Ledger {

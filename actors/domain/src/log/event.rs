@@ -224,6 +224,11 @@ events! {
             /// The stated reason; may be empty.
             reason: String,
         },
+        /// A clerk chose what some headers of container lists mean.
+        119 => ColumnsRemembered as "columns_remembered" about [] {
+            /// Each header's digest with its meaning, or with none if it is recognised automatically again.
+            choices: Vec<(Digest, Option<String>)>,
+        },
     }
 
     Visit {
@@ -300,6 +305,15 @@ events! {
         },
         /// The original of a document was stored.
         114 => DocumentStored as "document_stored" about [] personal [document] (document: StoredDocument),
+        /// Cargo that names a bill instead of a container was stored, revised or cancelled.
+        168 => BillCargoRecorded as "bill_cargo_recorded" about [] personal [cargo] {
+            /// The bill.
+            bill: BillNo,
+            /// The cargo, with personal fields sealed; none if it was cancelled.
+            cargo: Option<Announcement>,
+            /// The entry of its first version.
+            replaces: Option<EntryNo>,
+        },
     }
 
     Movement {

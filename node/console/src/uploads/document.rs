@@ -9,7 +9,7 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::document_service_client::DocumentServiceClient;
 
 use super::upload_form::UploadForm;
-use super::{UPLOAD_METHOD, client, results, step_page};
+use super::{UPLOAD_METHOD, client, columns, results, step_page};
 use crate::api_client::ApiClient;
 use crate::controls::{FormDraft, FormError, form_page};
 use crate::formatting::container_number;
@@ -35,9 +35,15 @@ pub(super) fn form(draft: &FormDraft) -> Markup {
 }
 
 pub(super) async fn preview(api: ApiClient, frame: Frame, request: Request) -> Result<Response, Response> {
-    let mut upload = UploadForm::read(&frame, UPLOAD_METHOD, request, MAX_FILE_MIB).await?;
-    match render_preview(&api, &frame, &upload).await {
-        Ok(content) => return Ok(step_page(&frame, &say!("upload-list"), &content)),
+    let is_encoded = request.uri().path() == columns::PREVIEW_PATH;
+    let limit_mib = if is_encoded { MAX_ENCODED_MIB } else { MAX_FILE_MIB };
+    let mut upload = UploadForm::read(&frame, UPLOAD_METHOD, request, limit_mib).await?;
+    let preview = match embed_files(&mut upload) {
+        Ok(()) => load_preview(&api, &frame, &upload.draft).await,
+        Err(problem) => Err(problem),
+    };
+    match preview {
+        Ok(preview) => return Ok(preview_page(&frame, upload.draft, &preview)),
         Err(problem) => upload.draft.error = Some(problem),
     }
     Err(upload.draft.with_error_status(form_page(
@@ -48,36 +54,80 @@ pub(super) async fn preview(api: ApiClient, frame: Frame, request: Request) -> R
     )))
 }
 
-async fn render_preview(api: &ApiClient, frame: &Frame, upload: &UploadForm) -> Result<Markup, FormError> {
-    let ((name, content), (_, column_mapping)) = (upload.file("file")?, upload.file("mapping")?);
-    let terminal = upload.draft.get("terminal");
-    let confirmation_draft = FormDraft::new(vec![
-        ("terminal".to_owned(), terminal.to_owned()),
-        ("content".to_owned(), STANDARD.encode(&content)),
-        ("mapping".to_owned(), STANDARD.encode(&column_mapping)),
-    ]);
-    let document = Some(pb::SubmitDocumentRequest {
-        context: upload.draft.request_context(frame),
-        content,
-        column_mapping,
-        terminal: terminal.to_owned(),
+/// Copies newly chosen files into the fields that carry them through further previews to the confirmation.
+fn embed_files(upload: &mut UploadForm) -> Result<(), FormError> {
+    let ((name, content), (_, mapping)) = (upload.file("file")?, upload.file("mapping")?);
+    if !name.is_empty() {
+        upload.draft.fields.0.extend([
+            ("name".to_owned(), name),
+            ("content".to_owned(), STANDARD.encode(content)),
+            ("mapping".to_owned(), STANDARD.encode(mapping)),
+        ]);
+    }
+    Ok(())
+}
+
+fn submission(frame: &Frame, draft: &FormDraft) -> Result<pb::SubmitDocumentRequest, FormError> {
+    let decode = |name: &str| {
+        STANDARD
+            .decode(draft.get(name))
+            .map_err(|_| FormError::Input(say!("photo-incomplete")))
+    };
+    Ok(pb::SubmitDocumentRequest {
+        context: draft.request_context(frame),
+        content: decode("content")?.into(),
+        column_mapping: decode("mapping")?.into(),
+        terminal: draft.get("terminal").to_owned(),
         ..Default::default()
-    });
-    let response = client(api)
-        .preview_document(pb::PreviewDocumentRequest { document })
-        .await?
-        .into_inner();
-    Ok(html! {
-        p.notice role="status" {
-            (say!("upload-list-read", name = name, types = response.message_types.join(", "), count = response.total, terminal = terminal))
-            " " (say!("upload-not-yet"))
-        }
-        @if response.cancels_unlisted { p.caution { (say!("upload-list-cancels")) } }
-        (results::findings(&response.findings))
-        (confirmation(frame, &confirmation_draft))
-        @if response.containers.len() < (response.total as usize) { p.m { (say!("upload-first-rows", count = response.containers.len())) } }
-        (table(&response.containers))
     })
+}
+
+async fn load_preview(
+    api: &ApiClient,
+    frame: &Frame,
+    draft: &FormDraft,
+) -> Result<pb::PreviewDocumentResponse, FormError> {
+    let request = pb::PreviewDocumentRequest {
+        document: Some(submission(frame, draft)?),
+        choose_columns: draft.get("mapping").is_empty(),
+        choices: columns::choices(draft),
+    };
+    Ok(client(api).preview_document(request).await?.into_inner())
+}
+
+/// Renders the preview. `columns.js` replaces the parts with `data-preview`.
+fn preview_page(frame: &Frame, mut draft: FormDraft, preview: &pb::PreviewDocumentResponse) -> Response {
+    let is_readable = preview.refusal.is_empty();
+    if !is_readable {
+        let (advice, reason) = (say!("columns-refused"), format_sentence(&preview.refusal));
+        draft.error = Some(FormError::Input(format!("{advice} {reason}")));
+    }
+    let fields = html! {
+        div.stacked #preview-status data-preview {
+            (draft.error_and_request_id())
+            @if is_readable {
+                p.notice role="status" {
+                    (say!("upload-list-read", name = draft.get("name"), types = preview.message_types.join(", "), count = preview.total, terminal = draft.get("terminal")))
+                    " " (say!("upload-not-yet"))
+                }
+            }
+        }
+        @for name in ["terminal", "name", "content", "mapping"] { input type="hidden" name=(name) value=(draft.get(name)); }
+        @if !preview.columns.is_empty() { (columns::menus(preview)) }
+        (frame.name_field())
+        div.stacked #preview-result data-preview {
+            @if is_readable {
+                input type="hidden" name="previewed" value=(STANDARD.encode(&preview.column_mapping));
+                @if preview.cancels_unlisted { p.caution { (say!("upload-list-cancels")) } }
+                (results::findings(&preview.findings))
+                (columns::screening_warning(&preview.columns))
+                div { button { (say!("upload-list-confirm")) } }
+                @if preview.containers.len() < (preview.total as usize) { p.m { (say!("upload-first-rows", count = preview.containers.len())) } }
+                (table(&preview.containers))
+            }
+        }
+    };
+    confirmation_page(frame, &draft, &fields)
 }
 
 fn table(containers: &[pb::PreviewedContainer]) -> Markup {
@@ -119,51 +169,72 @@ fn table(containers: &[pb::PreviewedContainer]) -> Markup {
     }
 }
 
-fn confirmation(frame: &Frame, draft: &FormDraft) -> Markup {
-    html! {
-        form.stacked #confirm-list method="post" action="/uploads/list/confirm" enctype="multipart/form-data" {
-            (draft.error_and_request_id())
-            @for name in ["terminal", "content", "mapping"] { input type="hidden" name=(name) value=(draft.get(name)); }
-            (frame.name_field())
-            div { button { (say!("upload-list-confirm")) } }
-        }
-    }
+fn confirmation_page(frame: &Frame, draft: &FormDraft, fields: &Markup) -> Response {
+    let form = html! {
+        form.stacked #confirm-list method="post" action="/uploads/list/confirm" enctype="multipart/form-data" { (fields) }
+    };
+    draft.with_error_status(step_page(frame, &say!("upload-list"), &form))
 }
 
 pub(super) async fn confirm(api: ApiClient, frame: Frame, request: Request) -> Result<Response, Response> {
-    let mut upload = UploadForm::read(&frame, UPLOAD_METHOD, request, MAX_ENCODED_MIB).await?;
-    let content = apply(api, &frame, &upload).await;
-    let content = content.unwrap_or_else(|problem| {
-        upload.draft.error = Some(problem);
-        confirmation(&frame, &upload.draft)
-    });
-    Ok(upload
-        .draft
-        .with_error_status(step_page(&frame, &say!("upload-list"), &content)))
+    let mut draft = UploadForm::read(&frame, UPLOAD_METHOD, request, MAX_ENCODED_MIB)
+        .await?
+        .draft;
+    let has_menus = !(columns::choices(&draft).is_empty() && draft.get("previewed").is_empty());
+    let preview = match has_menus {
+        true => load_preview(&api, &frame, &draft).await,
+        false => Ok(pb::PreviewDocumentResponse::default()),
+    };
+    let result = match preview {
+        Ok(preview) if !is_confirmed(&draft, &preview) => {
+            draft.error = Some(FormError::Input(say!("columns-check-again")));
+            return Err(preview_page(&frame, draft, &preview));
+        }
+        Ok(preview) => apply(&api, &frame, &draft, preview).await,
+        Err(problem) => Err(problem),
+    };
+    match result {
+        Ok(content) => return Ok(step_page(&frame, &say!("upload-list"), &content)),
+        Err(problem) => draft.error = Some(problem),
+    }
+    let retry = html! {
+        (draft.error_and_request_id())
+        @for (name, value) in &draft.fields.0 { @if name != "request" && name != "officer" { input type="hidden" name=(name) value=(value); } }
+        (frame.name_field())
+        div { button { (say!("upload-list-confirm")) } }
+    };
+    Err(confirmation_page(&frame, &draft, &retry))
 }
 
-async fn apply(api: ApiClient, frame: &Frame, upload: &UploadForm) -> Result<Markup, FormError> {
-    let decode = |name: &str| {
-        STANDARD
-            .decode(upload.draft.get(name))
-            .map_err(|_| FormError::Input(say!("photo-incomplete")))
-    };
-    let request = pb::SubmitDocumentRequest {
-        context: upload.draft.request_context(frame),
-        content: decode("content")?.into(),
-        column_mapping: decode("mapping")?.into(),
-        terminal: upload.draft.get("terminal").to_owned(),
-        ..Default::default()
-    };
-    let applied = DocumentServiceClient::new(api)
+/// Returns whether the clerk has seen a preview with these meanings, and has accepted any that limit screening.
+fn is_confirmed(draft: &FormDraft, preview: &pb::PreviewDocumentResponse) -> bool {
+    let needs_acceptance = preview.columns.iter().any(|column| column.limits_screening);
+    preview.refusal.is_empty()
+        && draft.get("previewed") == STANDARD.encode(&preview.column_mapping)
+        && !(needs_acceptance && draft.get("accept").is_empty())
+}
+
+async fn apply(
+    api: &ApiClient,
+    frame: &Frame,
+    draft: &FormDraft,
+    preview: pb::PreviewDocumentResponse,
+) -> Result<Markup, FormError> {
+    let mut request = submission(frame, draft)?;
+    if !preview.columns.is_empty() {
+        request.column_mapping = preview.column_mapping;
+    }
+    let applied = DocumentServiceClient::new(api.clone())
         .submit_document(request)
         .await?
         .into_inner();
+    let remembered = columns::remember(api, frame, draft, &preview.columns).await;
     let rows = Vec::from_iter(applied.messages.iter().flat_map(|message| message.containers.clone()));
     Ok(html! {
         @for refusal in applied.messages.iter().filter_map(|message| message.refusal.as_ref()) {
             p.problem lang="en" { (format_sentence(&refusal.detail)) }
         }
+        (remembered)
         (results::findings(&applied.findings))
         (results::table(frame, rows))
     })

@@ -5,6 +5,7 @@ use axum::extract::{Form, Request};
 use axum::response::Response;
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::gate_out_row::Doubt;
 
 use super::upload_form::UploadForm;
 use super::{UPLOAD_METHOD, client, results, step_page};
@@ -60,7 +61,7 @@ async fn preview_rows(api: &ApiClient, upload: &UploadForm) -> Result<Vec<pb::Ga
 fn is_preselected(row: &pb::GateOutRow) -> bool {
     row.gate_out
         .as_ref()
-        .is_some_and(|gate_out| !gate_out.left_before && !row.mistyped)
+        .is_some_and(|gate_out| !gate_out.left_before && !row.mistyped && row.doubt() == Doubt::Unspecified)
 }
 
 fn selection_form(frame: &Frame, mut rows: Vec<pb::GateOutRow>) -> Markup {
@@ -84,7 +85,7 @@ fn selection_form(frame: &Frame, mut rows: Vec<pb::GateOutRow>) -> Markup {
                                     label { span { input type="checkbox" name="exit" value=(to_field(gate_out)) checked[is_preselected(row)]; " " (container_number(&gate_out.equipment_id)) } }
                                 }
                             }
-                            td.soon[is_preselected(row) && !row.may_leave] { (row_remark(row)) }
+                            td.soon[is_preselected(row) && !row.may_leave] { @if let Some(doubt) = doubt_remark(row) { b { (doubt) } " " } (row_remark(row)) }
                             td.m { (row.line) ": " (row.text) }
                         }
                     }
@@ -93,6 +94,15 @@ fn selection_form(frame: &Frame, mut rows: Vec<pb::GateOutRow>) -> Markup {
             (frame.name_field())
             div { button { (say!("upload-exits-confirm")) } }
         }
+    }
+}
+
+fn doubt_remark(row: &pb::GateOutRow) -> Option<String> {
+    match row.doubt() {
+        Doubt::Unspecified => None,
+        Doubt::Hidden => Some(say!("upload-exit-hidden")),
+        Doubt::NotAnExit => Some(say!("upload-exit-other-movement")),
+        Doubt::OtherColumn => Some(say!("upload-exit-other-column")),
     }
 }
 
@@ -172,6 +182,26 @@ pub(super) async fn confirm(api: ApiClient, frame: Frame, Form(fields): Form<Vec
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn doubtful_row_is_not_preselected_and_gives_the_reason() {
+        for (doubt, reason) in [
+            (Doubt::Hidden, "hidden or filtered out"),
+            (Doubt::NotAnExit, "does not clearly say"),
+            (Doubt::OtherColumn, "outside the container column"),
+        ] {
+            let row = pb::GateOutRow {
+                gate_out: Some(pb::GateOut::default()),
+                doubt: doubt.into(),
+                ..Default::default()
+            };
+            let rendered = selection_form(&Frame::for_test("person/kim", &[]), vec![row]).into_string();
+            assert!(
+                !rendered.contains(" checked") && rendered.contains(reason),
+                "{rendered}"
+            );
+        }
+    }
 
     #[test]
     fn repeated_gate_out_is_not_preselected_and_input_is_escaped() {

@@ -49,7 +49,10 @@ pub(super) fn link(frame: &Frame, equipment: &str, inspection: Option<u64>) -> M
 
 pub(super) fn remarks(result: &pb::ContainerResult) -> Markup {
     html! {
-        @if let Some(refusal) = &result.refusal { p lang="en" { b { (format_sentence(&refusal.detail)) } } }
+        @if let Some(refusal) = &result.refusal {
+            @let translated = refusal.facts.as_ref().and_then(crate::detail::translate);
+            p lang=[translated.is_none().then_some("en")] { b { (format_sentence(translated.as_ref().unwrap_or(&refusal.detail))) } }
+        }
         @if !result.unchanged_fields.is_empty() { p { (say!("upload-not-changed", fields = result.unchanged_fields.join(", "))) } }
         (findings(&result.findings))
     }
@@ -60,9 +63,12 @@ pub(super) fn findings(items: &[pb::Finding]) -> Markup {
 }
 
 fn outcome_label(result: &pb::ContainerResult) -> String {
+    let reason = result.refusal.as_ref().map(|refusal| refusal.reason.as_str());
     match result.outcome() {
         Outcome::Refused => say!("upload-row-refused"),
         _ if result.duplicate => say!("upload-row-duplicate"),
+        _ if reason == Some("AWAITS_BILL") => say!("upload-row-awaits-bill"),
+        _ if reason == Some("BILL_CANCELLED") => say!("upload-row-withdrawn"),
         Outcome::Announced => say!("upload-row-new"),
         Outcome::Amended => say!("upload-row-updated"),
         Outcome::Unchanged => say!("upload-row-unchanged"),
@@ -71,5 +77,18 @@ fn outcome_label(result: &pb::ContainerResult) -> String {
         Outcome::LeftUnreleased => say!("upload-row-unreleased"),
         Outcome::Moving => say!("upload-row-moving"),
         Outcome::Skipped | Outcome::Unspecified => say!("upload-row-skipped"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn cargo_that_waits_for_its_bill_is_not_called_skipped() {
+        let mut result = pb::ContainerResult::default();
+        result.set_outcome(Outcome::Skipped);
+        result.refusal.get_or_insert_default().reason = "AWAITS_BILL".to_owned();
+        assert_eq!(outcome_label(&result), "Waits for its bill");
     }
 }

@@ -168,6 +168,7 @@ pub const METHODS: &[(&str, Callers)] = &[
     ("ClusterService/WriteState", with_worker!(OPERATOR_ROLES)),
     ("DocumentService/GetDocument", Callers::Roles(NAME_READERS)),
     ("DocumentService/ListDocuments", Callers::Roles(NAME_READERS)),
+    ("DocumentService/QuoteDocuments", Callers::Roles(OFFICER_ROLES)),
     ("DocumentService/SubmitDocument", Callers::Roles(GATE_AND_CLERK_ROLES)),
     (
         "DrillService/ApproveDrill",
@@ -409,6 +410,7 @@ pub const METHODS: &[(&str, Callers)] = &[
     ("TargetingService/WithdrawCause", Callers::Roles(OFFICER_ROLES)),
     ("UploadService/PreviewDocument", Callers::Roles(CLERKS)),
     ("UploadService/PreviewGateOuts", Callers::Roles(CLERKS)),
+    ("UploadService/RememberColumns", Callers::Roles(CLERKS)),
     ("UploadService/ReportGateOuts", Callers::Roles(CLERKS)),
     ("UploadService/UploadScan", Callers::Roles(CLERKS)),
     ("UserService/AuthenticateUser", Callers::Anybody),

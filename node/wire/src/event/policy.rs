@@ -1,4 +1,4 @@
-//! Encodes the details of events about policies and models.
+//! Encodes the details of events about policies, models and remembered columns.
 
 use portcullis_domain::event::{Event, events_outside};
 use portcullis_proto::v1::event::{self as pb_event, Details};
@@ -25,6 +25,10 @@ pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Detail
             policy: Some(encode_policy_for(audience, policy)),
             policy_sha256: encode_digest(&policy.digest()),
             reason: reason.clone(),
+        }),
+        Event::ColumnsRemembered { choices } => Details::ColumnsRemembered(pb_event::ColumnsRemembered {
+            headers: choices.iter().map(|(header, _)| header.to_string()).collect(),
+            meanings: Vec::from_iter(choices.iter().map(|(_, meaning)| meaning.clone().unwrap_or_default())),
         }),
         events_outside!(Policy) => return None,
     })

@@ -1,4 +1,4 @@
-//! Applies events about policies and models.
+//! Applies events about policies, models and remembered columns.
 
 use crate::ledger::Ledger;
 use crate::log::event::{Actor, Event, events_outside};
@@ -18,6 +18,7 @@ impl Ledger {
                 self.policies.insert(digest, policy);
                 self.set_active_policy(position, digest, actor, reason);
             }
+            Event::ColumnsRemembered { choices } => self.evolve_column_choices(choices),
             events_outside!(Policy) => {}
         }
     }

@@ -13,9 +13,9 @@ use crate::screening::visit::Collector;
 
 /// A step in applying a document.
 ///
-/// Except for [`Self::Begin`], the node derives the request id from the document's digest, and that id alone identifies
-/// the command. A document is therefore applied only once, even if another sender submits it or a later release parses
-/// it differently.
+/// Except for [`Self::Begin`] and [`Self::RememberColumns`], the node derives the request id from the document's digest,
+/// and that id alone identifies the command. A document is therefore applied only once, even if another sender submits
+/// it or a later release parses it differently.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum DocumentCommand {
     /// Associates the caller's request id with the request's digest, so that the id cannot be reused for another
@@ -91,13 +91,16 @@ pub enum DocumentCommand {
         /// A summary of the refused parts. Quotes only container numbers and reason codes.
         what: String,
     },
+    /// Sets or clears the meaning of list headers, which are given by their digests. Needs cluster version 7.
+    RememberColumns(Vec<(Digest, Option<String>)>),
 }
 
 canonical!(enum DocumentCommand {
     1 => Begin { terminal, request }, 2 => Declare { announcement, revision }, 3 => Cancel { equipment, reference },
     4 => Exit { equipment, gate, empty, latest }, 5 => Store(document), 6 => End,
     7 => GateOut { equipment, gate, empty, latest, collector }, 8 => Restow(equipment), 9 => Report(command),
-    10 => CancelBills { equipment, reference, bills }, 11 => Refuse { terminal, document, what }
+    10 => CancelBills { equipment, reference, bills }, 11 => Refuse { terminal, document, what },
+    20 => RememberColumns(choices)
 });
 
 /// A report about a container: an exit, a status change, a move in another port, a short landing (the container was not
@@ -156,6 +159,6 @@ impl DocumentCommand {
 
     /// Whether the request id alone identifies this command.
     pub(crate) fn is_content_addressed(&self) -> bool {
-        !matches!(self, Self::Begin { .. })
+        !matches!(self, Self::Begin { .. } | Self::RememberColumns(_))
     }
 }

@@ -1,6 +1,7 @@
 //! Reads a container list into one message.
 
 use portcullis_detectors::container_list::{self, Mapping};
+use portcullis_documents::table::Locale;
 use portcullis_domain::command::Revision;
 use portcullis_domain::detail;
 use portcullis_proto::v1 as pb;
@@ -12,14 +13,14 @@ use super::read::{Document, Item, declaration_item, single_message, unreadable_c
 
 /// Parses a CSV or XLSX container list. Each row replaces an earlier list's data for its container, because users
 /// correct a sheet and resubmit it.
-pub(super) fn read_container_list(submission: &Submission) -> Result<Document, InvalidField> {
+pub(super) fn read_container_list(submission: &Submission, locale: Locale) -> Result<Document, InvalidField> {
     let mapping = match submission.mapping.is_empty() {
         true => Mapping::default(),
-        false => Mapping::read(&submission.mapping)
+        false => Mapping::read_in(&submission.mapping, locale)
             .map_err(|error| InvalidField::new("column_mapping", error.to_string()))?,
     };
-    let list =
-        container_list::read_with_mapping(&submission.content, &mapping, rand::random).map_err(unreadable_content)?;
+    let list = container_list::read_with_mapping(&submission.content, &mapping.with_locale(locale), rand::random)
+        .map_err(unreadable_content)?;
     let items = list
         .rows
         .into_iter()

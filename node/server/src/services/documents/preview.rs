@@ -3,14 +3,18 @@
 use std::collections::BTreeSet;
 
 use portcullis_actors::block_in_place;
+use portcullis_documents::container_list::Mapping;
 use portcullis_domain::command::ExternalBody;
+use portcullis_edifact::Format;
 use portcullis_personal::Record;
 use portcullis_proto::v1 as pb;
+use portcullis_wire::InvalidField;
 use portcullis_wire::document::{add_findings, decode_submission};
-use portcullis_wire::upload::encode_container_preview;
+use portcullis_wire::upload::{decode_column_choices, encode_container_preview};
 use tokio::time::timeout;
 use tonic::Status;
 
+use super::columns::choose_columns;
 use super::{DocumentIntake, port_context, read};
 use crate::services::targeting::invalid;
 use crate::services::{Core, RpcContext, at_capacity};
@@ -23,9 +27,15 @@ impl DocumentIntake {
         &self,
         core: &Core,
         rpc: &RpcContext,
-        request: pb::SubmitDocumentRequest,
+        request: pb::PreviewDocumentRequest,
     ) -> Result<pb::PreviewDocumentResponse, Status> {
-        let submission = decode_submission(request).map_err(invalid)?;
+        let document = request.document.ok_or_else(|| InvalidField::missing("document"));
+        let mut submission = document.and_then(decode_submission).map_err(invalid)?;
+        let choices = decode_column_choices(request.choices, &Mapping::meanings()).map_err(invalid)?;
+        if request.choose_columns && !submission.mapping.is_empty() {
+            let detail = "send either this or a column mapping";
+            return Err(invalid(InvalidField::new("choose_columns", detail)));
+        }
         let original = block_in_place(|| Record::document(submission.content.to_vec()));
         let begin = ExternalBody::Document(submission.begin_command(original.id()));
         core.access
@@ -36,8 +46,25 @@ impl DocumentIntake {
                 "this node is busy with other documents; try again",
             ));
         };
-        let document = block_in_place(|| read::read(&submission, &port_context(core))).map_err(invalid)?;
-        let mut response = pb::PreviewDocumentResponse::default();
+        let (port, mut response) = (port_context(core), pb::PreviewDocumentResponse::default());
+        if request.choose_columns && Format::detect(&submission.content, &[]) == Format::List {
+            let view = core.read_ledger(pb::Consistency::Lease.into(), rpc).await?.view;
+            block_in_place(|| choose_columns(&mut response, &submission.content, port.locale, &view.ledger, &choices));
+            submission.mapping = response.column_mapping.clone();
+        }
+        let is_column = |key: String| response.columns.iter().any(|column| column.key == key);
+        if !choices.keys().map(ToString::to_string).all(is_column) {
+            let detail = "set choose_columns, and use the keys from a preview of the same list";
+            return Err(invalid(InvalidField::new("choices", detail)));
+        }
+        let document = match block_in_place(|| read::read(&submission, &port)) {
+            Ok(document) => document,
+            Err(error) if response.columns.is_empty() => return Err(invalid(error)),
+            Err(error) => {
+                response.refusal = error.reason;
+                return Ok(response);
+            }
+        };
         add_findings(&mut response.findings, &document.findings);
         let (mut items, mut types) = (Vec::<read::Item>::new(), BTreeSet::new());
         for message in document.messages {
