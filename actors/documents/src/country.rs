@@ -2,8 +2,7 @@
 //!
 //! An unlisted code is treated as unknown, not as an error: the list changes, and traders send `ZZ` for "not known".
 
-use unicode_normalization::UnicodeNormalization as _;
-use unicode_normalization::char::is_combining_mark;
+use crate::vocabulary;
 
 const CODES: &str = "\
     AD AE AF AG AI AL AM AO AQ AR AS AT AU AW AX AZ BA BB BD BE BF BG BH BI BJ BL \
@@ -17,52 +16,18 @@ const CODES: &str = "\
     SV SX SY SZ TC TD TF TG TH TJ TK TL TM TN TO TR TT TV TW TZ UA UG UM US UY UZ \
     VA VC VE VG VI VN VU WF WS XI XK YE YT ZA ZM ZW";
 
-/// Each entry is a code followed by a normalised English name. Sources: the time zone database (public domain) and
-/// trade usage.
-const NAMES: &str = "\
-    ADandorra AEuae AEunitedarabemirates AFafghanistan AGantiguaandbarbuda AIanguilla ALalbania AMarmenia AOangola \
-    AQantarctica ARargentina ATaustria AUaustralia AWaruba AXalandislands AZazerbaijan BAbosniaandherzegovina \
-    BBbarbados BDbangladesh BEbelgium BFburkinafaso BGbulgaria BHbahrain BIburundi BJbenin BLstbarthelemy BMbermuda \
-    BNbrunei BObolivia BQcaribbeannl BRbrazil BSbahamas BTbhutan BWbotswana BYbelarus BZbelize CAcanada \
-    CFcentralafricanrep CHswitzerland CIcotedivoire CIivorycoast CKcookislands CLchile CMcameroon CNchina CNprc \
-    CNprchina COcolombia CRcostarica CUcuba CVcapeverde CWcuracao CXchristmasisland CYcyprus CZczechia \
-    CZczechrepublic DEgermany DJdjibouti DKdenmark DMdominica DOdominicanrepublic DZalgeria ECecuador EEestonia \
-    EGegypt EHwesternsahara EReritrea ESspain ETethiopia FIfinland FJfiji FKfalklandislands FMmicronesia \
-    FOfaroeislands FRfrance GAgabon GBgreatbritain GBuk GBunitedkingdom GDgrenada GEgeorgia GFfrenchguiana \
-    GGguernsey GHghana GIgibraltar GLgreenland GMgambia GNguinea GPguadeloupe GQequatorialguinea GRgreece \
-    GSsouthgeorgiaandthesouthsandwichislands GTguatemala GUguam GWguineabissau GYguyana HKhongkong \
-    HMheardislandandmcdonaldislands HNhonduras HRcroatia HThaiti HUhungary IDindonesia IEireland ILisrael \
-    IMisleofman INindia IObritishindianoceanterritory IQiraq IRiran ISiceland ITitaly JEjersey JMjamaica JOjordan \
-    JPjapan KEkenya KGkyrgyzstan KHcambodia KIkiribati KMcomoros KNstkittsandnevis KPdprk KPnorthkorea \
-    KRrepublicofkorea KRsouthkorea KWkuwait KYcaymanislands KZkazakhstan LAlaos LBlebanon LCstlucia LIliechtenstein \
-    LKsrilanka LRliberia LSlesotho LTlithuania LUluxembourg LVlatvia LYlibya MAmorocco MCmonaco MDmoldova \
-    MEmontenegro MGmadagascar MHmarshallislands MKnorthmacedonia MLmali MMmyanmar MNmongolia MOmacau \
-    MPnorthernmarianaislands MQmartinique MRmauritania MSmontserrat MTmalta MUmauritius MVmaldives MWmalawi MXmexico \
-    MYmalaysia MZmozambique NAnamibia NCnewcaledonia NEniger NFnorfolkisland NGnigeria NInicaragua NLnetherlands \
-    NLthenetherlands NOnorway NPnepal NRnauru NUniue NZnewzealand OMoman PApanama PEperu PFfrenchpolynesia \
-    PGpapuanewguinea PHphilippines PKpakistan PLpoland PMstpierreandmiquelon PNpitcairn PRpuertorico PSpalestine \
-    PTportugal PWpalau PYparaguay QAqatar REreunion ROromania RSserbia RUrussia RUrussianfederation RWrwanda \
-    SAsaudiarabia SBsolomonislands SCseychelles SDsudan SEsweden SGsingapore SHsthelena SIslovenia \
-    SJsvalbardandjanmayen SKslovakia SLsierraleone SMsanmarino SNsenegal SOsomalia SRsuriname SSsouthsudan \
-    STsaotomeandprincipe SVelsalvador SYsyria SZeswatini TCturksandcaicosis TDchad TFfrenchsterr TGtogo THthailand \
-    TJtajikistan TKtokelau TLeasttimor TMturkmenistan TNtunisia TOtonga TRturkey TRturkiye TTtrinidadandtobago \
-    TVtuvalu TWtaiwan TZtanzania UAukraine UGuganda UMusminoroutlyingislands USunitedstates USunitedstatesofamerica \
-    USusa UYuruguay UZuzbekistan VAvaticancity VCstvincent VEvenezuela VNvietnam VUvanuatu WFwallisandfutuna WSsamoa \
-    XKkosovo YEyemen YTmayotte ZAsouthafrica ZMzambia ZWzimbabwe";
-
-/// Returns the country code for a code or an English country name.
+/// Returns the two-letter code for a country's code or name, or for both, as in `China (CN)`.
 pub(crate) fn lookup(text: &str) -> Option<&'static str> {
-    let letters = text.replace('&', "and");
-    let letters = letters.nfkd().filter(|c| c.is_alphanumeric() && !is_combining_mark(*c));
-    let letters: String = letters.flat_map(char::to_lowercase).collect();
-    let code = CODES
-        .split_ascii_whitespace()
-        .find(|code| code.eq_ignore_ascii_case(&letters));
-    code.or_else(|| {
-        NAMES
+    let find = |text: &str| {
+        let letters = vocabulary::words(text).concat();
+        let code = CODES
             .split_ascii_whitespace()
-            .find(|name| name[2..] == letters)
-            .map(|name| &name[..2])
+            .find(|code| code.eq_ignore_ascii_case(&letters));
+        code.or_else(|| vocabulary::find("country", text))
+    };
+    find(text).or_else(|| {
+        let (first, second) = text.split_once(['(', '-', '/', ','])?;
+        find(first).filter(|code| find(second) == Some(code))
     })
 }
 

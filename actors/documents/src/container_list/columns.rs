@@ -1,16 +1,14 @@
-//! Recognises the columns of a container list from their headers.
+//! The meanings that a column of a container list can have, and their names.
 
-use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::LazyLock;
 
 use portcullis_domain::manifest::PartyRole;
-use unicode_normalization::UnicodeNormalization as _;
-use unicode_normalization::char::is_combining_mark;
+
+use crate::vocabulary;
 
 /// The kind of data in a column.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Column {
+pub(crate) enum Column {
     Container,
     SizeType,
     Status,
@@ -27,6 +25,8 @@ pub(super) enum Column {
     /// The country of dispatch.
     Dispatch,
     Gross,
+    /// The gross mass of all the goods under the row's bill of lading.
+    BillMass,
     Net,
     Tare,
     /// Verified gross mass: the certified mass of the container plus its cargo.
@@ -58,189 +58,68 @@ pub(super) enum Column {
 
 /// A column's kind and, if the header specifies one, its unit of mass.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(super) struct ColumnMeaning {
-    pub(super) column: Column,
+pub(crate) struct ColumnMeaning {
+    pub(crate) column: Column,
     pub(super) grams_per_unit: Option<f64>,
 }
 
-/// Each entry holds a column, its canonical name in column mapping files, and its space-separated aliases. Aliases are
-/// lower-case, without punctuation, units or a suffix such as "number".
-const NAMES: [(Column, &str, &str); 34] = [
-    (
-        Column::Container,
-        "container",
-        "containers cntr cont ctr cntnr equipment unit box containernummer contenedor conteneur eq eqp equip ctnr",
-    ),
-    (
-        Column::SizeType,
-        "size type",
-        "iso isotype isosizetype type size containertype containersize containersizetype equipmenttype cntrtype cntrsize conttype sztp typesize eqtype typeiso isocd eqpttype equiptype unittype ctrtype tpsz szty sizetypeiso",
-    ),
-    (
-        Column::Status,
-        "full/empty",
-        "fe ef fm status empty emptyfull ladenempty loadstatus containerstatus frghtkind freightkind fullmt fclmty",
-    ),
-    (
-        Column::Seal,
-        "seal",
-        "seals containerseal carrierseal shipperseal customsseal lineseal plombe",
-    ),
-    (Column::Reference, "reference", "ref"),
-    (
-        Column::Bill,
-        "bill of lading",
-        "bl bol bill mbl masterbl masterbill masterbilloflading obl oceanbl seawaybill waybill",
-    ),
-    (Column::HouseBill, "house bill", "hbl housebl housebilloflading hbol"),
-    (
-        Column::Goods,
-        "goods",
-        "description desc goodsdescription goodsdesc descriptionofgoods descofgoods descriptionofcargo descriptionofpackagesandgoods cargo cargodescription cargodesc commodity commoditydescription contents product productdescription itemdescription natureofgoods ware warenbeschreibung",
-    ),
-    (
-        Column::Remarks,
-        "remarks",
-        "remark rmk rmks note notes comment comments marks marksandnumbers marksnumbers marksnos marksandnos shippingmarks instructions specialinstructions bemerkung",
-    ),
-    (
-        Column::HsCode,
-        "HS code",
-        "hs hs6 hts hsn commoditycode tariff customstariff",
-    ),
-    (
-        Column::UnNumber,
-        "UN number",
-        "un undg dangerousgoods hazardun imdgun dgun",
-    ),
-    (
-        Column::Packages,
-        "packages",
-        "pkgs pkg packs numberofpackages noofpackages noofpkgs packagecount ctns cartons noofcartons pieces pcs colli",
-    ),
-    (Column::Origin, "origin", "countryoforigin origincountry coo madein"),
-    (
-        Column::Dispatch,
-        "dispatch country",
-        "countryofdispatch countryofexport exportcountry",
-    ),
-    (
-        Column::Gross,
-        "gross mass",
-        "grossweight grosswt grosswgt gross weight wt wgt mass cargoweight cargowt cargogrossweight gw gwt grwt grswt gweight grweight brutto bruttogewicht gewicht",
-    ),
-    (
-        Column::Net,
-        "net mass",
-        "netweight nettweight netwt netwgt net nett nw nwt ntwt nweight netto nettogewicht",
-    ),
-    (Column::Tare, "tare", "taremass tareweight tarewt containertare tw tara"),
-    (Column::Vgm, "VGM", "verifiedgrossmass vgmweight"),
-    (
-        Column::GrossWithTare,
-        "container gross mass",
-        "containergrossweight containergrosswt cntrgrossweight weightincltare grossweightincltare scaleweight",
-    ),
-    (
-        Column::MassUnit,
-        "mass unit",
-        "weightunit wtunit uom weightuom unitofmeasure units",
-    ),
-    (Column::Vessel, "vessel", "ship vsl oceanvessel schiff"),
-    (Column::Imo, "IMO number", "imo vesselimo lloyds callsign"),
-    (Column::Voyage, "voyage", "voy"),
-    (
-        Column::VesselAndVoyage,
-        "vessel/voyage",
-        "vesselvoy vslvoy vesselandvoyage",
-    ),
-    (
-        Column::Eta,
-        "ETA",
-        "ata etadate arrival arrivaldate dateofarrival estimatedarrival",
-    ),
-    (
-        Column::Etd,
-        "ETD",
-        "atd ets etddate departure departuredate sailingdate estimateddeparture",
-    ),
-    (Column::Direction, "direction", "category importexport impexp ie"),
-    (Column::LoadingPort, "port of loading", "pol loadport loadingport"),
-    (
-        Column::DischargePort,
-        "port of discharge",
-        "pod dischargeport dischport portofunloading",
-    ),
-    (Column::Address(None), "address", "addr street city"),
-    (Column::Country(None), "country", ""),
-    // An explicit allowlist of columns that are irrelevant to screening.
-    (
-        Column::Irrelevant,
-        "ignore",
-        "stowage stow slot bay tier cell bayrowtier cbm volume volumecbm volumem3 m3 measurement measurementcbm meas teu temperature temp temperaturec tempc date phone tel telephone fax currency incoterms freightterms tstate vstate transitstate visitstate lastmove timein timeout dwell dwelldays yardposition yardlocation yardslot stowposition stowageposition reqspower temprequired temprequiredc ibactualvisit obactualvisit ibvisit obvisit obintendedvisit vesselvisit",
-    ),
-    (
-        Column::IgnoredCodes,
-        "ignore codes",
-        "no nr sn sno slno srno serial seq sequence item pos position row index booking bookingref bookingreference invoice po order packagetype packaging imoclass imdgclass dgclass bkg lot batch",
-    ),
-    (Column::Unknown, "unread", ""),
+/// Each column, its term in the vocabulary's group `column`, and its name in mappings.
+const NAMES: [(Column, &str, &str); 35] = [
+    (Column::Container, "container", "container"),
+    (Column::SizeType, "size-type", "size type"),
+    (Column::Status, "status", "full/empty"),
+    (Column::Seal, "seal", "seal"),
+    (Column::Reference, "reference", "reference"),
+    (Column::Bill, "bill", "bill of lading"),
+    (Column::HouseBill, "house-bill", "house bill"),
+    (Column::Goods, "goods", "goods"),
+    (Column::Remarks, "remarks", "remarks"),
+    (Column::HsCode, "hs-code", "HS code"),
+    (Column::UnNumber, "un-number", "UN number"),
+    (Column::Packages, "packages", "packages"),
+    (Column::Origin, "origin", "origin"),
+    (Column::Dispatch, "dispatch", "dispatch country"),
+    (Column::Gross, "gross", "gross mass"),
+    (Column::BillMass, "bill-mass", "bill mass"),
+    (Column::Net, "net", "net mass"),
+    (Column::Tare, "tare", "tare"),
+    (Column::Vgm, "vgm", "VGM"),
+    (Column::GrossWithTare, "gross-with-tare", "container gross mass"),
+    (Column::MassUnit, "mass-unit", "mass unit"),
+    (Column::Vessel, "vessel", "vessel"),
+    (Column::Imo, "imo", "IMO number"),
+    (Column::Voyage, "voyage", "voyage"),
+    (Column::VesselAndVoyage, "vessel-and-voyage", "vessel/voyage"),
+    (Column::Eta, "eta", "ETA"),
+    (Column::Etd, "etd", "ETD"),
+    (Column::Direction, "direction", "direction"),
+    (Column::LoadingPort, "loading-port", "port of loading"),
+    (Column::DischargePort, "discharge-port", "port of discharge"),
+    (Column::Address(None), "address", "address"),
+    (Column::Country(None), "country", "country"),
+    (Column::Irrelevant, "ignore", "ignore"),
+    (Column::IgnoredCodes, "ignore-codes", "ignore codes"),
+    (Column::Unknown, "unread", "unread"),
 ];
 
-/// Each role's canonical name in mappings, followed by its aliases.
+/// Each role and its name, both in mappings and in the vocabulary's group `party`.
 const ROLES: [(PartyRole, &str); 12] = [
-    (PartyRole::Importer, "importer importerofrecord"),
+    (PartyRole::Importer, "importer"),
     (PartyRole::Exporter, "exporter"),
     (PartyRole::Declarant, "declarant"),
-    (
-        PartyRole::Agent,
-        "agent forwarder freightforwarder forwardingagent fwdr broker customsbroker nvocc deliveryagent",
-    ),
-    (
-        PartyRole::Carrier,
-        "carrier line shippingline operator containeroperator lineop lineoperator opr oper",
-    ),
-    (PartyRole::Consignor, "consignor shipper shpr cnor sender absender"),
-    (
-        PartyRole::Consignee,
-        "consignee cnee cgnee consig receiver ultimateconsignee empfanger",
-    ),
-    (PartyRole::Notify, "notify alsonotify secondnotify 2ndnotify ntfy"),
-    (PartyRole::Manufacturer, "manufacturer mfr mfg producer factory maker"),
-    (PartyRole::Buyer, "buyer soldto purchaser"),
-    (PartyRole::Seller, "seller supplier vendor"),
-    (
-        PartyRole::Other,
-        "party customer client owner shipto billto deliverto enduser bank company contact trucker haulier",
-    ),
+    (PartyRole::Agent, "agent"),
+    (PartyRole::Carrier, "carrier"),
+    (PartyRole::Consignor, "consignor"),
+    (PartyRole::Consignee, "consignee"),
+    (PartyRole::Notify, "notify"),
+    (PartyRole::Manufacturer, "manufacturer"),
+    (PartyRole::Buyer, "buyer"),
+    (PartyRole::Seller, "seller"),
+    (PartyRole::Other, "party"),
 ];
 
-/// Header suffixes that do not change the meaning.
-const IGNORED_SUFFIXES: [&str; 11] = [
-    "nbr", "nbrs", "num", "number", "numbers", "no", "nos", "nr", "id", "code", "name",
-];
-/// Words after a role that make the column an address.
-const ADDRESS_WORDS: &str = "address addr street city town state zip postcode postal";
-/// Words after a role that make the column a party's name or identifier.
-const IDENTITY_WORDS: &str = "party name company and eori vat tax id code no nr number contact email full";
-
-/// Non-Latin words for mass. Any other non-Latin word in a mass header may be a unit.
-const NON_LATIN_MASS_WORDS: &str =
-    "毛重 净重 淨重 皮重 重量 总重 總重 总重量 總重量 総重量 总毛重 总净重 вес масса брутто нетто тара в";
-
-static COLUMNS_BY_NAME: LazyLock<BTreeMap<String, Column>> = LazyLock::new(|| {
-    let names = NAMES.iter().flat_map(|(column, canonical, aliases)| {
-        let all = aliases
-            .split_whitespace()
-            .map(str::to_owned)
-            .chain([words(canonical).concat()]);
-        all.map(|name| (name, *column))
-    });
-    let roles = ROLES
-        .iter()
-        .flat_map(|(role, names)| names.split(' ').map(|name| (name.to_owned(), Column::Party(*role))));
-    names.chain(roles).collect()
-});
+/// Each unit of mass and its size in grams.
+const UNITS: [(&str, f64); 4] = [("g", 1.0), ("kg", 1e3), ("t", 1e6), ("lb", 453.592_37)];
 
 /// Returns whether a space-separated list contains `word`, ignoring ASCII case.
 pub(super) fn contains_word(list: &str, word: &str) -> bool {
@@ -248,85 +127,10 @@ pub(super) fn contains_word(list: &str, word: &str) -> bool {
         .any(|entry| entry.eq_ignore_ascii_case(word))
 }
 
-/// Splits text into lower-case words without accents.
-pub(super) fn words(text: &str) -> Vec<String> {
-    let plain: String = text
-        .nfkd()
-        .filter(|c| !is_combining_mark(*c))
-        .flat_map(char::to_lowercase)
-        .collect();
-    let words = plain.split(|c: char| !c.is_alphanumeric());
-    words.filter(|word| !word.is_empty()).map(str::to_owned).collect()
-}
-
 /// Returns the grams per unit for a unit name. "Ton" is excluded because it may be short, long or metric.
-pub(super) fn parse_mass_unit(name: &str) -> Option<f64> {
-    Some(match words(name).concat().as_str() {
-        "g" | "grams" => 1.0,
-        "kg" | "kgs" | "kgm" | "kilo" | "kilos" | "kilogram" | "kilograms" | "кг" | "公斤" | "千克" => 1e3,
-        "t" | "mt" | "mts" | "tne" | "tonne" | "tonnes" | "metricton" | "metrictons" | "tonnen" => 1e6,
-        "т" | "тн" | "тонн" | "тонны" | "тоннах" | "吨" | "噸" | "公吨" | "公噸" => 1e6,
-        "lb" | "lbs" | "lbr" | "pounds" => 453.592_37,
-        _ => return None,
-    })
-}
-
-fn column_by_name(words: &[String]) -> Option<Column> {
-    let joined = words.concat();
-    let unnumbered = joined.trim_end_matches(|c: char| c.is_ascii_digit());
-    // Text with more than two trailing digits, such as "HBL260012", is a value and not a header.
-    if joined.len() > unnumbered.len() + 2 {
-        return None;
-    }
-    let stems = IGNORED_SUFFIXES
-        .iter()
-        .filter_map(|ending| unnumbered.strip_suffix(ending));
-    let exact = COLUMNS_BY_NAME.get(&joined).copied();
-    // Only columns that may repeat can be numbered, so "Seal 2" matches but "Weight 1000" does not.
-    let match_without_number = || {
-        COLUMNS_BY_NAME
-            .get(unnumbered)
-            .copied()
-            .filter(|column| column.may_repeat())
-    };
-    // Dropping a suffix must not change the meaning: "Cargo name" is a goods description, but "Cargo No." is not.
-    let match_without_suffix = || {
-        stems
-            .filter_map(|stem| COLUMNS_BY_NAME.get(stem).copied())
-            .find(|column| {
-                !column.is_mass()
-                    && (*column != Column::Goods || joined.ends_with("name"))
-                    && (!column.is_ignored() || !joined.ends_with("name"))
-            })
-    };
-    exact.or_else(match_without_number).or_else(match_without_suffix)
-}
-
-/// Parses a header made of a role and an attribute, such as "Notify party 2 address".
-fn parse_party_header(words: &[String]) -> Option<Column> {
-    let (role, rest) = (1..words.len())
-        .rev()
-        .find_map(|end| match column_by_name(&words[..end]) {
-            Some(Column::Party(role)) => Some((role, &words[end..])),
-            _ => None,
-        })?;
-    let rest = rest
-        .iter()
-        .map(|word| word.trim_end_matches(|c: char| c.is_ascii_digit()));
-    let rest: Vec<&str> = rest.filter(|word| !word.is_empty()).collect();
-    let has_word_from = |list: &str| rest.iter().any(|word| contains_word(list, word));
-    let is_known_word = |word: &&str| {
-        [ADDRESS_WORDS, IDENTITY_WORDS, "country line phone tel fax"]
-            .iter()
-            .any(|list| contains_word(list, word))
-    };
-    rest.iter().all(is_known_word).then(|| match () {
-        () if words.iter().any(|word| word == "name") => Column::Party(role),
-        () if has_word_from(ADDRESS_WORDS) => Column::Address(Some(role)),
-        () if has_word_from("country") => Column::Country(Some(role)),
-        () if has_word_from("phone tel fax") => Column::Irrelevant,
-        () => Column::Party(role),
-    })
+pub(crate) fn parse_mass_unit(name: &str) -> Option<f64> {
+    let unit = vocabulary::find("unit", name)?;
+    UNITS.iter().find(|(name, _)| *name == unit).map(|(_, grams)| *grams)
 }
 
 impl ColumnMeaning {
@@ -339,72 +143,47 @@ impl ColumnMeaning {
         }
     }
 
-    /// Parses a header, or returns `None` if it is not recognised.
-    pub(super) fn from_header(name: &str) -> Option<Self> {
-        if name.len() > 100 {
-            return None;
-        } else if name.trim() == "#" {
-            return Some(Self::new(Column::IgnoredCodes));
-        }
-        // The non-Latin part of a bilingual header is used only for the mass unit. An unknown unit makes the whole
-        // column unknown.
-        let (words, mut non_latin): (Vec<_>, Vec<_>) = words(name).into_iter().partition(|word| word.is_ascii());
-        let mut meaning = Self::from_words(name, words)?;
-        if meaning.column.is_mass() && meaning.grams_per_unit.is_none() {
-            non_latin.retain(|word| !contains_word(NON_LATIN_MASS_WORDS, word));
-            if !non_latin.is_empty() {
-                meaning.grams_per_unit = Some(non_latin.iter().find_map(|word| parse_mass_unit(word))?);
-            }
-        }
-        Some(meaning)
-    }
-
-    fn from_words(name: &str, mut words: Vec<String>) -> Option<Self> {
-        // "G.W. (t)" has the same letters as "G.Wt.", so check for a delimited unit first.
-        let unit_split = name.trim().rsplit_once(['(', '[', ' ', '_', '/', ',', '-', '\n']);
-        if let Some((mass, grams)) = unit_split.and_then(|(mass, last)| Some((mass, parse_mass_unit(last)?)))
-            && let Some(column) = column_by_name(&self::words(mass)).filter(|column| column.is_mass())
-        {
-            let grams = Some(grams);
-            return Some(Self {
-                column,
-                grams_per_unit: grams,
-            });
-        }
-        if let Some(column) = column_by_name(&words).or_else(|| parse_party_header(&words)) {
-            return Some(Self::new(column));
-        }
-        words.retain(|word| !contains_word("in total metric", word));
-        let mass_column = |words: &[String]| {
-            let reversed = || column_by_name(&Vec::from_iter(words.iter().rev().cloned()));
-            match words {
-                [] => Some(Column::Gross),
-                words => column_by_name(words)
-                    .or_else(reversed)
-                    .filter(|column| column.is_mass()),
-            }
-        };
-        let with_unit = (0..words.len()).rev().find_map(|index| {
-            let metric_ton_grams =
-                (contains_word("ton tons", &words[index]) && name.to_lowercase().contains("metric")).then_some(1e6);
-            let grams = Some(parse_mass_unit(&words[index]).or(metric_ton_grams)?);
-            let rest = [&words[..index], &words[index + 1..]].concat();
-            // "MT" alone may also mean "empty".
-            let column = mass_column(&rest).filter(|_| !rest.is_empty() || words[index].starts_with(['k', 'l']))?;
-            Some(Self {
-                column,
-                grams_per_unit: grams,
-            })
+    /// Yields every meaning that a mapping can assign, in the order of a menu.
+    pub(super) fn all() -> impl Iterator<Item = Self> {
+        let parties = ROLES.into_iter().flat_map(|(role, _)| {
+            [
+                Column::Party(role),
+                Column::Address(Some(role)),
+                Column::Country(Some(role)),
+            ]
         });
-        with_unit.or_else(|| mass_column(&words).filter(|_| !words.is_empty()).map(Self::new))
+        let mut columns = Vec::from_iter(NAMES.into_iter().map(|(column, ..)| column).chain(parties));
+        columns.sort_by_key(|column| column.is_ignored() || *column == Column::Unknown);
+        columns.into_iter().flat_map(|column| {
+            let units = UNITS
+                .into_iter()
+                .filter(move |_| column.is_mass())
+                .map(|(_, grams)| Some(grams));
+            [None]
+                .into_iter()
+                .chain(units)
+                .map(move |grams_per_unit| Self { column, grams_per_unit })
+        })
     }
 }
 
 impl Column {
+    /// Returns the column for which the vocabulary lists exactly this header.
+    pub(super) fn from_spelling(text: &str) -> Option<Self> {
+        if let Some(term) = vocabulary::find("column", text) {
+            return NAMES.iter().find(|name| name.1 == term).map(|name| name.0);
+        }
+        let term = vocabulary::find("party", text)?;
+        ROLES
+            .iter()
+            .find(|(_, name)| *name == term)
+            .map(|(role, _)| Self::Party(*role))
+    }
+
     pub(super) fn is_mass(self) -> bool {
         matches!(
             self,
-            Self::Gross | Self::Net | Self::Tare | Self::Vgm | Self::GrossWithTare
+            Self::Gross | Self::BillMass | Self::Net | Self::Tare | Self::Vgm | Self::GrossWithTare
         )
     }
 
@@ -458,18 +237,16 @@ impl fmt::Display for ColumnMeaning {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let role = |role| {
             let names = ROLES.iter().find(|(key, _)| *key == role);
-            names.and_then(|(_, names)| names.split(' ').next()).unwrap_or("party")
+            names.map_or("party", |(_, name)| name)
         };
         match self.column {
             Column::Party(key) => f.write_str(role(key))?,
             Column::Address(Some(key)) => write!(f, "{} address", role(key))?,
             Column::Country(Some(key)) => write!(f, "{} country", role(key))?,
-            column => f.write_str(NAMES.iter().find(|(key, ..)| *key == column).map_or("", |name| name.1))?,
+            column => f.write_str(NAMES.iter().find(|(key, ..)| *key == column).map_or("", |name| name.2))?,
         }
-        let name = ["g", "kg", "t", "lb"]
-            .into_iter()
-            .find(|name| parse_mass_unit(name) == self.grams_per_unit);
-        name.map_or(Ok(()), |name| write!(f, " ({name})"))
+        let unit = UNITS.iter().find(|(_, grams)| Some(*grams) == self.grams_per_unit);
+        unit.map_or(Ok(()), |(name, _)| write!(f, " ({name})"))
     }
 }
 
@@ -477,27 +254,4 @@ impl fmt::Display for ColumnMeaning {
 pub(super) fn column_letters(column: usize) -> String {
     let prefix = (column / 26).checked_sub(1).map(column_letters).unwrap_or_default();
     format!("{prefix}{}", char::from(b'A' + (column % 26) as u8))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn unit_is_separated_from_abbreviated_header() {
-        for (header, expected) in [
-            ("G.W. (t)", "gross mass (t)"),
-            ("GW [T]", "gross mass (t)"),
-            ("N.W. t", "net mass (t)"),
-            ("gw_t", "gross mass (t)"),
-            ("G.Wt.", "gross mass"),
-            ("G.W.T", "gross mass"),
-        ] {
-            assert_eq!(
-                ColumnMeaning::from_header(header).unwrap().to_string(),
-                expected,
-                "{header}"
-            );
-        }
-    }
 }

@@ -5,12 +5,13 @@ use std::ops::Range;
 use csv::StringRecord;
 
 use super::ListError;
-use super::columns::{Column, ColumnMeaning, column_letters, contains_word, parse_mass_unit, words};
+use super::columns::{Column, ColumnMeaning, column_letters, contains_word, parse_mass_unit};
 use super::mapping::{Mapping, header_key};
 use super::notes::parse_unit_note;
-use super::values::{find_container_numbers, is_placeholder, parse_container_number, trimmed};
+use super::values::{find_container_numbers, is_amount, is_placeholder, parse_container_number, trimmed};
 use crate::multi_value;
 use crate::table::{Sheet, excerpt};
+use crate::vocabulary::{self, words};
 
 /// Maximum number of columns in a table.
 const COLUMNS_MAX: usize = 256;
@@ -36,6 +37,9 @@ pub(super) fn non_empty_cells(row: &StringRecord) -> impl Iterator<Item = (usize
 
 /// If the row could be a header, returns its count of recognised names and the indices of its container columns.
 fn header_candidate(row: &StringRecord, mapping: &Mapping) -> Option<(usize, Vec<usize>)> {
+    if row.iter().any(|text| find_container_numbers(text).next().is_some()) {
+        return None;
+    }
     let (mut recognised_count, mut container_columns) = (0, Vec::new());
     for (index, text) in non_empty_cells(row).take(COLUMNS_MAX) {
         let meaning = meaning_by_letter(mapping, index).or_else(|| mapping.meaning(text));
@@ -46,8 +50,15 @@ fn header_candidate(row: &StringRecord, mapping: &Mapping) -> Option<(usize, Vec
                 .map(|_| index),
         );
     }
-    let is_data = || non_empty_cells(row).any(|(_, text)| find_container_numbers(text).next().is_some());
-    (!container_columns.is_empty() && !is_data()).then_some((recognised_count, container_columns))
+    (!container_columns.is_empty()).then_some((recognised_count, container_columns))
+}
+
+/// Detects a row of cargo or totals that happens to contain header words, such as "Unit" and "Kilograms".
+fn is_mostly_data(row: &StringRecord, recognised_count: usize) -> bool {
+    2 * recognised_count <= non_empty_cells(row).count()
+        && row
+            .iter()
+            .any(|text| multi_value::digit_count(text) > 2 && is_amount(text))
 }
 
 fn meaning_by_letter(mapping: &Mapping, index: usize) -> Option<ColumnMeaning> {
@@ -76,6 +87,7 @@ pub(super) fn header_rows(sheet: &Sheet, mapping: &Mapping) -> Vec<(usize, usize
             best_candidate = None;
         } else if let Some((recognised_count, columns)) = header_candidate(row, mapping)
             && (found.is_empty() || recognised_count > 1 || non_empty_cells(row).count() == 1)
+            && (found.is_empty() || !is_mostly_data(row, recognised_count))
             && best_candidate
                 .as_ref()
                 .is_none_or(|(_, best_count, _)| recognised_count >= *best_count)
@@ -106,6 +118,35 @@ pub(super) fn headers(sheet: &Sheet, mapping: &Mapping) -> Result<Vec<Header>, L
 
 fn parse_header(sheet: &Sheet, index: usize, previous_end: usize, mapping: &Mapping) -> Result<Header, ListError> {
     let (line, row) = &sheet.rows[index];
+    if non_empty_cells(row).any(|(index, _)| index >= COLUMNS_MAX) {
+        return Err(ListError::Limit {
+            what: "columns",
+            limit: COLUMNS_MAX,
+        });
+    }
+    let (rows, columns) = parse_columns(sheet, index, previous_end, mapping);
+    reject_duplicates(&columns)?;
+    let container = columns
+        .iter()
+        .position(|(_, matched)| matched.column == Column::Container);
+    let reason = "the rows of the header leave no container column; write the header in one row";
+    let container = container.ok_or_else(|| ListError::layout(sheet, *line, reason))?;
+    Ok(Header {
+        rows,
+        line: *line,
+        columns,
+        container_column: container,
+    })
+}
+
+/// Returns the rows of the header around the row at `index`, and each column's name and meaning.
+pub(super) fn parse_columns(
+    sheet: &Sheet,
+    index: usize,
+    previous_end: usize,
+    mapping: &Mapping,
+) -> (Range<usize>, Vec<(String, ColumnMeaning)>) {
+    let (_, row) = &sheet.rows[index];
     let texts = |row: &StringRecord| {
         let text = |text: &str| Vec::from_iter(trimmed(text).split_whitespace()).join(" ");
         Vec::from_iter(row.iter().take(COLUMNS_MAX).map(text))
@@ -134,8 +175,7 @@ fn parse_header(sheet: &Sheet, index: usize, previous_end: usize, mapping: &Mapp
     }
     for (_, lower) in sheet.rows.iter().skip(index + 1).take(2) {
         let (joined, recognised_count) = merge_header_rows(&names, &texts(lower), mapping);
-        let is_value =
-            |(_, text): (usize, &str)| text.contains(':') || text.bytes().filter(u8::is_ascii_digit).count() > 1;
+        let is_value = |(_, text): (usize, &str)| text.contains(':') || text.matches(char::is_numeric).count() > 1;
         let has_unit = non_empty_cells(lower).any(|(index, text)| {
             let meaning = names.get(index).and_then(|name| mapping.meaning(name));
             parse_mass_unit(text).is_some() && meaning.is_some_and(|matched| matched.column.is_mass())
@@ -147,16 +187,8 @@ fn parse_header(sheet: &Sheet, index: usize, previous_end: usize, mapping: &Mapp
         }
         (names, rows.end) = (joined, rows.end + 1);
     }
-    if non_empty_cells(row).any(|(index, _)| index >= COLUMNS_MAX) {
-        return Err(ListError::Limit {
-            what: "columns",
-            limit: COLUMNS_MAX,
-        });
-    }
     // In a terminal operating system's export, weights include the container's tare.
-    let is_terminal_export = names
-        .iter()
-        .any(|name| contains_word("unitnbr frghtkind freightkind lineop tstate", &words(name).concat()));
+    let is_terminal_export = names.iter().any(|name| vocabulary::is("header.terminal", name));
     let meaning = |(index, name): (usize, String)| {
         let meaning_by_name = mapping.meaning(&name).map(|mut matched| {
             let is_cargo_mass =
@@ -170,18 +202,9 @@ fn parse_header(sheet: &Sheet, index: usize, previous_end: usize, mapping: &Mapp
         (name, meaning.unwrap_or(ColumnMeaning::UNKNOWN))
     };
     let mut columns: Vec<_> = names.into_iter().enumerate().map(meaning).collect();
-    disambiguate_columns(&mut columns)?;
-    let container = columns
-        .iter()
-        .position(|(_, matched)| matched.column == Column::Container);
-    let reason = "the rows of the header leave no container column; write the header in one row";
-    let container = container.ok_or_else(|| ListError::layout(sheet, *line, reason))?;
-    Ok(Header {
-        rows,
-        line: *line,
-        columns,
-        container_column: container,
-    })
+    disambiguate_columns(&mut columns);
+    prefer_mapped_columns(&mut columns, mapping);
+    (rows, columns)
 }
 
 /// Merges two header rows. Returns the combined names and the count of recognised cells in the lower row. An upper cell
@@ -196,7 +219,10 @@ fn merge_header_rows(upper: &[String], lower: &[String], mapping: &Mapping) -> (
         }
         let combined = format!("{spanning_text} {bottom}").trim().to_owned();
         let is_mass = |name: &str| mapping.meaning(name).is_some_and(|meaning| meaning.column.is_mass());
-        let is_group_heading = contains_word("container cargo goods", spanning_text.trim_end_matches(" details"));
+        let is_group_heading = vocabulary::is_any(
+            &["column.container", "column.goods"],
+            spanning_text.trim_end_matches(" details"),
+        );
         let name = match () {
             () if is_placeholder(bottom) || top == bottom => top.to_owned(),
             () if parse_mass_unit(bottom).is_some()
@@ -228,24 +254,34 @@ fn merge_header_rows(upper: &[String], lower: &[String], mapping: &Mapping) -> (
     (names, recognised_count)
 }
 
-/// Resolves columns whose meaning depends on other columns, and rejects duplicate meanings.
-fn disambiguate_columns(columns: &mut [(String, ColumnMeaning)]) -> Result<(), ListError> {
-    let is_ambiguous = |name: &str| contains_word("unit box", &words(name).concat());
+/// Resolves columns whose meaning depends on other columns.
+fn disambiguate_columns(columns: &mut [(String, ColumnMeaning)]) {
+    let is_ambiguous = |name: &str| vocabulary::is_any(&["header.unit", "header.box"], name);
+    let is_code = |name: &str| vocabulary::mentions("word.number", name) || header_key(name).ends_with("code");
+    let has_vessel_name = columns
+        .iter()
+        .any(|(name, candidate)| candidate.column == Column::Vessel && !is_code(name));
+    let has_unit = columns
+        .iter()
+        .any(|(_, candidate)| candidate.column == Column::MassUnit);
     let has_explicit_container = columns
         .iter()
         .any(|(name, candidate)| candidate.column == Column::Container && !is_ambiguous(name));
-    let is_master = |name: &str| header_key(name).starts_with('m');
+    let is_master = |name: &str| header_key(name).starts_with('m') || vocabulary::mentions("word.master", name);
     let has_master_bill = columns
         .iter()
         .any(|(name, candidate)| candidate.column == Column::Bill && is_master(name));
     let has_house_bill = columns
         .iter()
         .any(|(_, candidate)| candidate.column == Column::HouseBill);
-    let is_plain_bill = |name: &str| header_key(name).starts_with('b');
+    let is_plain_bill = |name: &str| !is_master(name) && !vocabulary::mentions("word.ocean", name);
     let mut preceding_role = None;
     for (name, ColumnMeaning { column, .. }) in columns.iter_mut() {
         *column = match *column {
-            Column::Container if has_explicit_container && words(name) == ["unit"] => Column::MassUnit,
+            Column::Container if has_explicit_container && !has_unit && vocabulary::is("header.unit", name) => {
+                Column::MassUnit
+            }
+            Column::Vessel if has_vessel_name && is_code(name) => Column::Imo,
             Column::Container if has_explicit_container && is_ambiguous(name) => Column::Unknown,
             Column::Bill if has_master_bill && !has_house_bill && is_plain_bill(name) => Column::HouseBill,
             Column::Address(None) if preceding_role.is_some() => Column::Address(preceding_role),
@@ -254,14 +290,35 @@ fn disambiguate_columns(columns: &mut [(String, ColumnMeaning)]) -> Result<(), L
         };
         preceding_role = column.role();
     }
-    for (index, (name, meaning)) in columns.iter().enumerate() {
-        let mut earlier = columns[..index].iter().filter(|_| !meaning.column.may_repeat());
-        // These may repeat under different names, such as ETA and ATA, or IMO number and call sign.
-        let has_variants = matches!(meaning.column, Column::Eta | Column::Etd | Column::Imo);
-        if let Some((first, _)) = earlier.find(|(other, candidate)| {
-            candidate.column == meaning.column && (!has_variants || header_key(other) == header_key(name))
-        }) {
-            return Err(ListError::Twice(excerpt(first), excerpt(name)));
+}
+
+/// Returns whether two columns compete for a meaning that a row can have only once.
+fn are_duplicates((name, meaning): &(String, ColumnMeaning), (other_name, other): &(String, ColumnMeaning)) -> bool {
+    use Column::{Direction, DischargePort, Dispatch, Eta, Etd, Imo, LoadingPort, Origin, Reference, Voyage};
+    // These may repeat under different names, such as ETA and ATA, or a port's code and its name.
+    let has_variants = matches!(
+        meaning.column,
+        Direction | DischargePort | Dispatch | Eta | Etd | Imo | LoadingPort | Origin | Reference | Voyage
+    );
+    meaning == other && !meaning.column.may_repeat() && (!has_variants || header_key(name) == header_key(other_name))
+}
+
+/// Leaves a column unread if the mapping gives its meaning to another.
+fn prefer_mapped_columns(columns: &mut [(String, ColumnMeaning)], mapping: &Mapping) {
+    let (mapped, automatic): (Vec<_>, Vec<_>) = columns.iter_mut().enumerate().partition(|(index, (name, _))| {
+        mapping.entries.contains_key(&header_key(name)) || meaning_by_letter(mapping, *index).is_some()
+    });
+    for (_, column) in automatic {
+        if mapped.iter().any(|(_, other)| are_duplicates(column, other)) {
+            column.1 = ColumnMeaning::UNKNOWN;
+        }
+    }
+}
+
+fn reject_duplicates(columns: &[(String, ColumnMeaning)]) -> Result<(), ListError> {
+    for (index, column) in columns.iter().enumerate() {
+        if let Some((first, _)) = columns[..index].iter().find(|other| are_duplicates(column, other)) {
+            return Err(ListError::Twice(excerpt(first), excerpt(&column.0)));
         }
     }
     Ok(())

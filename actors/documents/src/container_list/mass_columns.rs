@@ -25,7 +25,7 @@ pub(super) struct MassColumns {
 }
 
 /// Returns the common value if all values are equal.
-fn common_value(mut values: impl Iterator<Item = u64>) -> Option<u64> {
+pub(super) fn common_value(mut values: impl Iterator<Item = u64>) -> Option<u64> {
     let first = values.next()?;
     values.all(|value| value == first).then_some(first)
 }

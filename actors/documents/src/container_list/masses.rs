@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 
 use portcullis_domain::manifest::Manifest;
 
-use super::columns::{Column, contains_word, words};
+use super::columns::Column;
 use super::draft::{CellPosition, Field};
-use crate::tare;
+use crate::{tare, vocabulary};
 
 /// Upper bound on the payload of a standard container.
-const PAYLOAD_MAX_G: u64 = 36_000_000;
+pub(super) const PAYLOAD_MAX_G: u64 = 36_000_000;
 /// The largest plausible mass when a number without a unit is read as kilograms. A number above 45,000 may really be in
 /// pounds, and a number up to 45 may be in tonnes.
 const PLAUSIBLE_MAX_G: u64 = 45_000_000;
@@ -54,15 +54,17 @@ impl CargoMasses {
             | Column::Reference
             | Column::Bill
             | Column::HouseBill => true,
-            Column::IgnoredCodes | Column::Unknown => words(field.header)
-                .iter()
-                .any(|word| contains_word("lot batch item order po invoice booking", word)),
+            Column::IgnoredCodes | Column::Unknown => vocabulary::mentions("word.lot", field.header),
             _ => false,
         });
         self.has_duplicates |= !self
             .lots
             .insert((grams, lot_fields.map(|field| field.text.to_owned()).collect()));
         true
+    }
+
+    pub(super) fn clear_lots(&mut self) {
+        self.lots.clear();
     }
 
     /// Returns the sum of all listed masses.

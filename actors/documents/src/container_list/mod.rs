@@ -1,16 +1,18 @@
 //! Parses container lists: CSV or xlsx files with one row per container or goods item.
 //!
 //! Only the container column is required. Rows with the same container and reference form one manifest. Every cell is
-//! either used or reported, unless `columns.rs` lists its header as irrelevant.
+//! either used or reported, unless the vocabulary lists its header as irrelevant.
 
-mod columns;
-mod dates;
+pub(crate) mod columns;
 mod draft;
+mod headers;
 mod layout;
 mod mapping;
 mod mass_columns;
 mod masses;
 mod notes;
+mod preview;
+pub mod quote;
 mod reader;
 mod references;
 pub mod results;
@@ -32,12 +34,13 @@ use thiserror::Error;
 use self::columns::{Column, ColumnMeaning, column_letters};
 use self::draft::{CellPosition, Notation};
 use self::layout::Header;
-pub use self::mapping::{Mapping, MappingError};
+pub use self::mapping::{Mapping, MappingError, header_key};
+pub use self::preview::{ColumnPreview, preview_columns};
 use self::reader::Reader;
 use crate::decimal::{DecimalMark, infer_mark};
 use crate::declaration::DeclaredContainer;
 use crate::file_type;
-use crate::table::{self, CellLocation, Sheet, TableError, excerpt};
+use crate::table::{self, CellLocation, Locale, Sheet, TableError, dates, excerpt};
 
 /// Maximum number of rows in a list.
 pub const ROWS_MAX: usize = 250_000;
@@ -168,28 +171,15 @@ pub fn read_with_mapping(
     mut salt: impl FnMut() -> [u8; 16],
 ) -> Result<ContainerList, ListError> {
     let workbook = file_type::detect(bytes) == Some(file_type::EXCEL_WORKBOOK);
-    let too_long = ListError::Limit {
-        what: "rows",
-        limit: ROWS_MAX,
-    };
-    let count_line_breaks = |end: u8| bytes.iter().filter(|byte| **byte == end).count();
-    // Check before allocating the rows. The margin is wide because this count includes blank lines and titles.
-    if !workbook && count_line_breaks(b'\n').max(count_line_breaks(b'\r')) > 5 * ROWS_MAX {
-        return Err(too_long);
-    }
-    let sheets = table::read_sheets(bytes, |sheet| {
+    let score = |sheet: &Sheet| {
         layout::header_rows(sheet, mapping)
             .first()
             .map_or(0, |(_, recognised_count)| *recognised_count)
+    };
+    let sheets = Sheet::read_all(bytes, mapping.locale, ROWS_MAX, score).map_err(|error| match error {
+        TableError::Limit { what, limit } => ListError::Limit { what, limit },
+        error => error.into(),
     })?;
-    if sheets
-        .iter()
-        .map(|sheet| sheet.rows.len().saturating_sub(1))
-        .sum::<usize>()
-        > ROWS_MAX
-    {
-        return Err(too_long);
-    }
     let headers = sheets.iter().map(|sheet| match sheet.hidden {
         true => Ok(Vec::new()),
         false => layout::headers(sheet, mapping),
@@ -208,7 +198,7 @@ pub fn read_with_mapping(
             None => table::no_header_error(bytes, &sheets, &["Container"]).into(),
         });
     }
-    let mut reader = Reader::new(mapping, infer_notation(&sheets, &headers)?);
+    let mut reader = Reader::new(mapping, infer_notation(&sheets, &headers, mapping.locale)?);
     let all_sheets = || sheets.iter().zip(&headers).enumerate();
     let cover_sheets = all_sheets().filter(|(_, (sheet, headers))| headers.is_empty() && !sheet.hidden);
     let cover_grams_per_unit = notes::common_unit(cover_sheets.flat_map(|(_, (sheet, _))| {
@@ -228,6 +218,11 @@ pub fn read_with_mapping(
         reader.read_auxiliary_sheet(sheet_index, sheet)?;
     }
     reader.apply_container_notes()?;
+    let containers = reader
+        .entries
+        .iter_mut()
+        .filter_map(|entry| entry.container.as_mut().ok());
+    draft::resolve_bill_masses(containers.map(|(.., draft)| draft));
     reader.check_mass_units();
     if reader.entries.is_empty() {
         return Err(ListError::Empty);
@@ -248,6 +243,7 @@ pub fn read_with_mapping(
         }
     };
     let (columns, mut findings) = describe_columns(&sheets, &headers, mapping)?;
+    findings.extend(sheets.iter().find_map(Sheet::encoding_finding));
     findings.append(&mut reader.total_mismatches);
     findings.extend(reader.usage.typed_findings(describe_cell));
     let document = Document {
@@ -280,7 +276,7 @@ pub fn read_with_mapping(
 }
 
 /// Infers a file's decimal mark and date order from its masses and dates.
-fn infer_notation(sheets: &[Sheet], headers: &[Vec<Header>]) -> Result<Notation, TableError> {
+fn infer_notation(sheets: &[Sheet], headers: &[Vec<Header>], locale: Locale) -> Result<Notation, TableError> {
     let (mut first_point_cell, mut first_comma_cell, mut date_orders) = (None, None, BTreeSet::new());
     for (sheet, headers) in sheets.iter().zip(headers) {
         let table_ends = headers
@@ -320,7 +316,7 @@ fn infer_notation(sheets: &[Sheet], headers: &[Vec<Header>]) -> Result<Notation,
             first_comma_cell,
             sheets.first().and_then(|sheet| sheet.separator),
         )?,
-        day_first: date_orders.first().copied().filter(|_| date_orders.len() == 1),
+        day_first: locale.day_first(date_orders),
     })
 }
 
@@ -358,7 +354,7 @@ fn describe_columns(
             for (index, (name, meaning)) in header.columns.iter().enumerate() {
                 let position = format!("column {}", column_letters(index));
                 let is_mapped = [name, &position]
-                    .map(|label| unmatched.remove(&mapping::header_key(label)))
+                    .map(|label| unmatched.remove(&header_key(label)))
                     .iter()
                     .any(Option::is_some);
                 if name.is_empty() && !is_mapped {

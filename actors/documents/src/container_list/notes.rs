@@ -3,11 +3,12 @@
 use csv::StringRecord;
 use portcullis_domain::manifest::PartyRole;
 
-use super::columns::{Column, ColumnMeaning, contains_word, parse_mass_unit, words};
+use super::columns::{Column, ColumnMeaning, contains_word, parse_mass_unit};
 use super::draft::Field;
 use super::layout::non_empty_cells;
-use super::mapping::Mapping;
-use super::values::{is_boilerplate, is_placeholder, mentions_total, trimmed};
+use super::mapping::{Mapping, header_key};
+use super::values::{is_amount, is_boilerplate, is_placeholder, mentions_total, trimmed};
+use crate::vocabulary::{self, words};
 
 /// Returns the meaning of a label outside the table, if its value can apply to several containers. Masses and counts
 /// are excluded: outside the table they are totals, which belong to no single container.
@@ -21,11 +22,28 @@ fn label_meaning(text: &str, mapping: &Mapping) -> Option<ColumnMeaning> {
     (!is_table_only && !meaning.column.is_mass()).then_some(meaning)
 }
 
+/// Returns whether text outside a table is only a column's name. A company's name such as "State Bank" or "Global
+/// Supplier" can also be parsed as one, and must still be screened.
+pub(super) fn is_header_text(text: &str, mapping: &Mapping) -> bool {
+    mapping.meaning(text).is_some_and(|meaning| {
+        matches!(
+            meaning.column.role(),
+            None | Some(PartyRole::Consignee | PartyRole::Consignor | PartyRole::Notify)
+        ) || Column::from_spelling(text).is_some()
+            || mapping.entries.contains_key(&header_key(text))
+            || ["word.name", "word.number", "word.label"]
+                .iter()
+                .any(|term| vocabulary::mentions(term, text))
+    })
+}
+
 /// Parses a row into fields such as `Shipper: X`, written in one or two cells. Free text gets an empty header and the
 /// meaning `Unknown`.
 pub(super) fn parse_fields<'a>(sheet: usize, line: u64, row: &'a StringRecord, mapping: &Mapping) -> Vec<Field<'a>> {
     let split_label = |text: &'a str| {
-        let (name, value) = text.split_once([':', '\u{ff1a}']).unwrap_or((text, ""));
+        let (name, value) = text
+            .split_once([':', '\u{ff1a}'])
+            .or_else(|| is_header_text(text, mapping).then_some((text, "")))?;
         Some((label_meaning(name, mapping)?, trimmed(name), trimmed(value)))
     };
     let (mut fields, mut cells) = (Vec::new(), non_empty_cells(row).peekable());
@@ -39,7 +57,12 @@ pub(super) fn parse_fields<'a>(sheet: usize, line: u64, row: &'a StringRecord, m
                 }
             }
             Some((meaning, header, value)) => (meaning, header, value, column),
-            None if is_boilerplate(text) || mapping.meaning(text).is_some() => continue,
+            None if is_boilerplate(text)
+                || (text.contains(char::is_numeric) && is_amount(text))
+                || is_header_text(text, mapping) =>
+            {
+                continue;
+            }
             None => (ColumnMeaning::UNKNOWN, "", text, column),
         };
         match &mut meaning.column {
@@ -91,31 +114,41 @@ pub(super) fn join_cells(row: &StringRecord) -> String {
 /// Parses a note such as "All weights in tonnes" into grams per unit. Returns NaN for an unknown unit, and for "tons"
 /// without "metric", which may be short or long tons.
 pub(super) fn parse_unit_note(text: &str) -> Option<f64> {
-    const MASS_WORDS: &str = "weight weights mass masses gewicht gewichte вес масса 重量 重量单位";
-    const UNIT_WORDS: &str = "unit units uom 单位 單位";
+    const MASS_WORDS: &[&str] = &["word.mass", "word.masses"];
+    const UNIT_WORDS: &[&str] = &["word.unit"];
     let words = words(text);
-    let has_word_from = |list| words.iter().any(|word| contains_word(list, word));
+    let has_word_from = |terms| words.iter().any(|word| vocabulary::is_any(terms, word));
     let is_expected_word = |word: &String| {
         is_boilerplate(word)
             || parse_mass_unit(word).is_some()
-            || [MASS_WORDS, UNIT_WORDS, "ton tons stated given в"]
-                .iter()
-                .any(|list| contains_word(list, word))
+            || contains_word("ton tons", word)
+            || vocabulary::is_any(
+                &["word.mass", "word.masses", "word.unit", "word.stated", "word.in"],
+                word,
+            )
     };
     let (last, leading_words) = words
         .split_last()
         .filter(|_| has_word_from(MASS_WORDS) || has_word_from(UNIT_WORDS))?;
     let all_expected = words.iter().all(is_expected_word);
-    let grams_per_ton = if has_word_from("metric") { 1e6 } else { f64::NAN };
+    let grams_per_ton = if words.iter().any(|word| word == "metric") {
+        1e6
+    } else {
+        f64::NAN
+    };
     // A unit that follows a number belongs to a total.
     let mut pairs = words.windows(2).filter(|pair| match all_expected {
         true => !pair[0].ends_with(|c: char| c.is_ascii_digit()),
-        false => has_word_from(MASS_WORDS) && contains_word("in metric short long", &pair[0]),
+        false => {
+            has_word_from(MASS_WORDS)
+                && (vocabulary::is("word.in", &pair[0]) || contains_word("metric short long", &pair[0]))
+        }
     });
     let known_unit = pairs
         .find_map(|pair| parse_mass_unit(&pair[1]).or(contains_word("ton tons", &pair[1]).then_some(grams_per_ton)));
     let last_word_is_unit = leading_words.last().is_some_and(|word| {
-        contains_word("in unit uom", word) || (contains_word(MASS_WORDS, word) && text.ends_with(')'))
+        vocabulary::is_any(&["word.in", "word.unit"], word)
+            || (vocabulary::is_any(MASS_WORDS, word) && text.ends_with(')'))
     });
     let has_unknown_unit = last_word_is_unit
         && has_word_from(MASS_WORDS)
@@ -132,9 +165,9 @@ pub(super) fn default_unit(row: &StringRecord) -> Option<f64> {
         non_empty_cells(row).count() == 1
             || words(&text)
                 .iter()
-                .any(|word| contains_word("weights masses gewichte unit uom", word))
+                .any(|word| word != "units" && vocabulary::is_any(&["word.masses", "word.unit"], word))
     };
-    let is_amount = || !text.to_lowercase().contains("weights") && text.contains(|c: char| c.is_ascii_digit());
+    let is_amount = || !vocabulary::mentions("word.masses", &text) && text.contains(char::is_numeric);
     parse_unit_note(&text).filter(|_| applies_to_all_masses() && !is_amount() && !mentions_total(&text))
 }
 

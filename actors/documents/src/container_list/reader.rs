@@ -321,7 +321,7 @@ impl<'a> Reader<'a> {
     /// Requires a review of masses that have no unit and are implausible as kilograms. Checks the total over all of a
     /// container's manifests, because one manifest's part of the cargo may really weigh only a few kilograms.
     pub(super) fn check_mass_units(&mut self) {
-        for entries in self.entry_indices.values() {
+        for (_, entries) in self.entry_indices.iter().filter(|(id, _)| !id.is_for_bill()) {
             let drafts = entries
                 .values()
                 .filter_map(|entry| self.entries[*entry].container.as_ref().ok());

@@ -3,12 +3,13 @@
 
 use portcullis_domain::routing::references_in;
 
-use super::columns::{Column, ColumnMeaning, contains_word, words};
-use super::dates;
+use super::columns::{Column, ColumnMeaning, contains_word};
 use super::draft::{CellPosition, Field};
 use super::values::is_boilerplate;
 use crate::multi_value::digit_count;
+use crate::table::dates;
 use crate::table::normalize_code;
+use crate::vocabulary::{self, words};
 
 /// Header words that indicate identifiers of cargo or its documents.
 const CARGO_WORDS: &str = "ref reference references booking bkg job file order po invoice lot batch sku article part bl bol mbl hbl lading \
@@ -29,6 +30,7 @@ pub(super) fn may_be_personal(header: &str) -> bool {
     let is_impersonal =
         |meaning: ColumnMeaning| !matches!(meaning.column, Column::Party(_) | Column::Address(_) | Column::Remarks);
     has_word_from(PERSONAL_WORDS)
+        || words.iter().any(|word| vocabulary::is("word.phone", word))
         || !(has_word_from(CARGO_WORDS) || ColumnMeaning::from_header(header).is_some_and(is_impersonal))
 }
 

@@ -1,5 +1,7 @@
 mod cargo;
+mod languages;
 mod layouts;
+mod publishers;
 mod references;
 
 use portcullis_domain::document::DocumentKind;
@@ -118,7 +120,7 @@ proptest! {
 
     #[test]
     fn corrupted_list_is_rejected_or_gives_valid_manifests(
-        edits in prop::collection::vec((0..VALID_LIST.len(), 0_usize..12, "[,;\t\n\"]|[0-9.,eE-]{0,22}|\\PC{0,4}|é{600}| ?(kg|t|lbs)|VGM|Tare|UN|Empty"), 1..5),
+        edits in prop::collection::vec((0..VALID_LIST.len(), 0_usize..12, "[,;\t\n\"]|[0-9.,eE-]{0,22}|\\PC{0,4}|é{600}| ?(kg|t|lbs)|VGM|Tare|UN|Empty|NC|N° BL|Poids BL|Total général|الوزن|[٠-٩٫٬]{1,6}"), 1..5),
     ) {
         let mut bytes = VALID_LIST.as_bytes().to_vec();
         for (at, length, text) in edits {

@@ -5,10 +5,12 @@ use csv::StringRecord;
 use portcullis_domain::detail;
 use portcullis_domain::detail::Detail;
 
-use super::columns::{Column, contains_word, parse_mass_unit, words};
+use super::columns::{Column, parse_mass_unit};
 use super::layout::{Header, cell};
 use super::{notes, values};
 use crate::decimal::{DecimalMark, normalize_decimal};
+use crate::table::RunningSum;
+use crate::vocabulary::{self, words};
 
 /// The columns that are summed, with their labels in findings.
 const SUMMED_COLUMNS: [(Column, fn() -> Detail); 4] = [
@@ -68,9 +70,15 @@ impl AmountRow<'_> {
     }
 }
 
+/// Returns how far rounding can move a stated total from the sum of its rows, in the total's unit.
+fn tolerance(column: Column, total: f64) -> f64 {
+    let rounding: f64 = if total.fract() == 0.0 { 0.5 } else { 0.05 };
+    rounding.max(if column.is_mass() { MASS_TOLERANCE * total } else { 0.0 })
+}
+
 /// Extracts the count from a cell such as "3 containers" or "Total containers: 3".
 fn container_count(row: &StringRecord) -> Option<f64> {
-    let is_label = |word: &str| contains_word("containers cntrs", word);
+    let is_label = |word: &str| vocabulary::is("word.containers", word);
     row.iter().find_map(|text| {
         let words = words(text);
         let mut numbers = words.iter().filter_map(|word| word.parse::<u32>().ok());
@@ -79,7 +87,8 @@ fn container_count(row: &StringRecord) -> Option<f64> {
             is_label(word)
                 || values::mentions_total(word)
                 || word.parse::<u32>().is_ok()
-                || contains_word("grand sub number no of", word)
+                || word == "grand"
+                || vocabulary::is_any(&["word.subtotal", "word.number", "connective"], word)
         };
         (words.iter().any(|word| is_label(word)) && words.iter().all(is_allowed)).then_some(f64::from(count))
     })
@@ -98,9 +107,7 @@ pub(super) struct TotalCheck {
 /// The running sums of a file.
 #[derive(Default)]
 pub(super) struct Totals {
-    sums: Sums,
-    /// The running sums at each header and total row, ascending. A total may cover all rows since any of these points.
-    section_starts: Vec<Sums>,
+    sums: [RunningSum; SUMMED_COLUMNS.len()],
     /// The running sums before the current container, used to check its subtotal.
     container_start: Sums,
     /// The unit last used in each column. A total row may omit the unit.
@@ -109,65 +116,68 @@ pub(super) struct Totals {
 
 impl Totals {
     pub(super) fn start_section(&mut self) {
-        self.section_starts.push(self.sums);
+        self.sums.iter_mut().for_each(RunningSum::start_section);
     }
 
     /// Counts an additional container listed in the most recent row.
     pub(super) fn add_extra_container(&mut self, is_new: bool) {
         let [.., containers] = &mut self.sums;
-        *containers += f64::from(is_new);
+        containers.add(f64::from(is_new));
     }
 
     pub(super) fn add(&mut self, row: &AmountRow<'_>, is_new_container: bool) {
         if is_new_container {
-            self.container_start = self.sums;
+            self.container_start = self.sums.each_ref().map(RunningSum::sum);
         }
         for (index, (column, _)) in SUMMED_COLUMNS.into_iter().enumerate() {
             if column == Column::Container {
-                self.sums[index] += f64::from(is_new_container);
+                self.sums[index].add(f64::from(is_new_container));
             } else if let Some((number, stated_unit, default_unit)) = row.amount(column) {
                 self.last_units[index] = stated_unit.unwrap_or(default_unit);
-                self.sums[index] += number * self.last_units[index];
+                self.sums[index].add(number * self.last_units[index]);
             }
         }
+    }
+
+    /// Returns how many rows above add up to this row's gross mass, or else to its net mass.
+    pub(super) fn rows_summing_to(&self, row: &AmountRow<'_>) -> Option<u64> {
+        let mut masses = SUMMED_COLUMNS
+            .iter()
+            .zip(&self.sums)
+            .filter(|((column, _), _)| column.is_mass());
+        let ((number, stated_unit, default_unit), sum) =
+            masses.find_map(|((column, _), sum)| Some((row.amount(*column)?, sum)))?;
+        let unit = stated_unit.unwrap_or(default_unit);
+        sum.rows_summing_to(number * unit, tolerance(Column::Gross, number) * unit)
+            .filter(|count| *count > 0 && number > 0.0)
     }
 
     /// Compares each amount in a total row with the running sums, then starts a new section.
     pub(super) fn check(&mut self, row: &AmountRow<'_>) -> Vec<TotalCheck> {
         let text = notes::join_cells(row.cells);
         let label_unit = row.cells.iter().find_map(notes::parse_unit_note);
-        let is_subtotal = text.to_lowercase().contains("sub") || values::find_container_numbers(&text).next().is_some();
+        let is_subtotal =
+            vocabulary::mentions("word.subtotal", &text) || values::find_container_numbers(&text).next().is_some();
         let mut checks = Vec::new();
         for (index, (column, name)) in SUMMED_COLUMNS.into_iter().enumerate() {
             let amount = match column {
                 Column::Container => container_count(row.cells).map(|count| (count, Some(1.0), 1.0)),
                 _ => row.amount(column),
             };
-            let Some((number, row_unit, default_unit)) = amount.filter(|_| self.sums[index] > 0.0) else {
+            let Some((number, row_unit, default_unit)) = amount.filter(|_| self.sums[index].sum() > 0.0) else {
                 continue;
             };
+            let sum = &self.sums[index];
             let matches_in_unit = |unit: f64| {
-                let rounding = unit * if number.fract() == 0.0 { 0.5 } else { 0.05 };
-                let tolerance = if column.is_mass() {
-                    rounding.max(MASS_TOLERANCE * number * unit)
-                } else {
-                    rounding
-                };
-                // If the total is right, subtracting it from the running sum gives the sum at the start of a section. A
-                // subtotal may also start at the current container.
-                let implied_start = self.sums[index] - number * unit;
-                let nearest = self.section_starts.get(
-                    self.section_starts
-                        .partition_point(|sums| sums[index] < implied_start - tolerance),
-                );
-                let mut starts = nearest.into_iter().chain(is_subtotal.then_some(&self.container_start));
-                starts.any(|sums| (sums[index] - implied_start).abs() <= tolerance)
+                let (total, tolerance) = (number * unit, tolerance(column, number) * unit);
+                // A subtotal may also start at the current container.
+                sum.rows_summing_to(total, tolerance).is_some()
+                    || (is_subtotal && (sum.sum() - self.container_start[index] - total).abs() <= tolerance)
             };
             let stated_unit = row_unit.or(label_unit.filter(|_| column.is_mass()));
             let units = stated_unit.map_or([default_unit, self.last_units[index]], |unit| [unit; 2]);
             let matches_sum = units.into_iter().any(matches_in_unit);
-            let section_sum = self.section_starts.last().map(|start| self.sums[index] - start[index]);
-            let row_sum = section_sum.filter(|sum| *sum > 0.0).unwrap_or(self.sums[index]);
+            let row_sum = Some(sum.section_sum()).filter(|sum| *sum > 0.0).unwrap_or(sum.sum());
             checks.push(TotalCheck {
                 label: name(),
                 matches_sum,

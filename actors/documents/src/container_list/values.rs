@@ -3,32 +3,28 @@
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::manifest::PartyRole;
 use portcullis_domain::routing::{Bill, Direction};
+use unicode_normalization::char::is_combining_mark;
 
-use super::columns::{Column, ColumnMeaning, contains_word, parse_mass_unit, words};
+use super::columns::{Column, contains_word, parse_mass_unit};
+use crate::decimal::ascii_digits;
 use crate::table::normalize_code;
 use crate::unread::{self, Relevance};
-use crate::{country, multi_value};
+use crate::vocabulary::{self, words};
+use crate::{country, multi_value, tare};
 
-/// Words that are common in titles, labels and totals, and identify neither a party nor goods.
-const COMMON_WORDS: &str = "a all and as at by for from in no of on per the to are list lists container containers cntr cntrs cargo \
-    packing loading load discharge manifest report summary overview export exported import generated printed created updated date \
-    dated time page sheet table data end row rows record records item items unit units teu total totals subtotal sub grand sum summe \
-    gesamt count weight weights mass masses gross net kg kgs tonnes metric lbs cbm packages pkgs ctns full empty version utc sep \
-    signature january february march april may june july august september october november december jan feb mar apr jun jul aug \
-    oct nov dec scanning scanned";
-const TOTAL_WORDS: &str = "total totals subtotal sum summe gesamt ttl";
-const PACKAGE_WORDS: &str = "ctn ctns carton cartons pkg pkgs package packages pcs pieces plt plts pallet pallets bag bags box boxes \
-    case cases drum drums roll rolls bale bales crate crates bundle bundles units";
-/// Other words that need no screening: packaging terms and placeholders for pending values.
-const HARMLESS_WORDS: &str = "wooden wood plastic steel paper cardboard jumbo big bulk loose sack sacks ibc ibcs palletized palletised \
-    class pending follow follows advised confirmed not yet issued tba tbc tbd tbn";
 /// Ports whose names look like a UN/LOCODE.
-const PORT_NAMES: &str =
-    "AQABA BASRA BEIRA BREST CADIZ COLON GENOA GHENT GIJON LAGOS MALMO NATAL PERTH SINES SOHAR TOKYO";
+const PORT_NAMES: &str = "ALGER AQABA ARICA BASRA BEIRA BELEM BREST CADIZ COLON GABES GENES GENOA GENUA GHENT GIJON KRIBI \
+    LAGOS LIMON MALMO MANTA NADOR NATAL PAITA PEMBA PERTH PORTO PRAIA ROUEN SINES SOHAR TOKIO TOKYO";
 
 /// Trims whitespace, invisible characters and the NUL padding of fixed-width fields.
 pub(super) fn trimmed(text: &str) -> &str {
-    text.trim_matches(|c: char| c.is_whitespace() || matches!(c, '\0' | '\u{200b}' | '\u{feff}' | '\u{1a}'))
+    text.trim_matches(|c: char| {
+        c.is_whitespace()
+            || matches!(
+                c,
+                '\0' | '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{61c}' | '\u{feff}' | '\u{1a}'
+            )
+    })
 }
 
 /// Collapses whitespace to single spaces and composes accents.
@@ -36,11 +32,20 @@ pub(super) fn one_line(text: &str) -> String {
     Vec::from_iter(normalize_code(text).split_whitespace()).join(" ")
 }
 
+/// Returns whether a cell is a short phrase for `term`. Excludes country codes such as `NA`, and errors such as `#N/A`.
+fn is_phrase_for(term: &str, text: &str) -> bool {
+    (3..=30).contains(&text.len())
+        && text
+            .chars()
+            .all(|c| !c.is_ascii() || c.is_ascii_alphabetic() || matches!(c, ' ' | '.' | '/' | '-'))
+        && vocabulary::is(term, text)
+}
+
 /// Returns whether a cell is a placeholder for a missing value, such as `n/a`.
 pub(super) fn is_placeholder(text: &str) -> bool {
     text.chars()
         .all(|c| matches!(c, '-' | '\u{2013}' | '\u{2014}' | '?' | '.' | '/'))
-        || contains_word("n/a n.a. null nil none nan tba tbc tbd tbn unknown", text)
+        || is_phrase_for("placeholder", text)
 }
 
 /// Returns whether a cell holds a spreadsheet formula error.
@@ -51,13 +56,9 @@ pub(super) fn is_formula_error(text: &str) -> bool {
 /// Returns whether a cell is a ditto mark, which repeats the cell above. Lower-case `do` is a ditto mark, but `DO` is a
 /// country code.
 pub(super) fn is_ditto(text: &str) -> bool {
-    contains_word(
-        "\" '' \u{3003} \u{201d} \u{201c} \u{201e} ,, -\"- -do- do. ditto dito idem same",
-        text,
-    ) || text == "do"
-        || ["same as above", "as above", "see above"]
-            .iter()
-            .any(|phrase| text.eq_ignore_ascii_case(phrase))
+    contains_word("\" '' \u{3003} \u{201d} \u{201c} \u{201e} ,, -\"- -do- do.", text)
+        || text == "do"
+        || is_phrase_for("ditto", text)
 }
 
 /// Returns the role that a text such as `SAME AS CONSIGNEE` refers to. For a notify party, `SAME` alone means the
@@ -65,15 +66,19 @@ pub(super) fn is_ditto(text: &str) -> bool {
 pub(super) fn parse_same_as_role(text: &str, column: Column) -> Option<PartyRole> {
     let column_role = column.role().filter(|_| text.len() <= 40)?;
     let words = words(text);
-    let rest = words.iter().position(|word| !contains_word("the same as see", word));
+    let rest = words
+        .iter()
+        .position(|word| word != "see" && !vocabulary::is_any(&["connective", "word.same", "word.as"], word));
     match &words[rest.unwrap_or(words.len())..] {
         rest if rest.len() == words.len() => None,
-        rest if rest == ["above"] || (rest.is_empty() && words.iter().any(|word| word == "same")) => {
+        rest if rest == ["above"] || (rest.is_empty() && vocabulary::mentions("word.same", text)) => {
             (column_role == PartyRole::Notify).then_some(PartyRole::Consignee)
         }
-        rest if words.iter().any(|word| word == "as") && text.is_ascii() => {
-            ColumnMeaning::from_header(&rest.join(" "))?
-                .column
+        rest if words
+            .iter()
+            .any(|word| vocabulary::is_any(&["word.same", "word.as"], word)) =>
+        {
+            Column::from_spelling(rest.join(" ").trim_end_matches(" party").trim_end_matches(" address"))?
                 .role()
                 .filter(|role| ![column_role, PartyRole::Other].contains(role))
         }
@@ -86,9 +91,7 @@ pub(super) fn has_prose(text: &str) -> bool {
     let has_number = text.bytes().filter(u8::is_ascii_digit).count() >= 3;
     let mut words = text.split(|c: char| !c.is_alphanumeric()).filter(|word| {
         Relevance::of_unknown_field(word) == Relevance::Text
-            && ![COMMON_WORDS, PACKAGE_WORDS, HARMLESS_WORDS]
-                .iter()
-                .any(|list| contains_word(list, word))
+            && !vocabulary::is_any(&["word.common", "word.package", "word.harmless"], word)
     });
     let is_code_prefix =
         |word: &str| has_number && word.len() <= 4 && word.bytes().all(|byte| byte.is_ascii_uppercase());
@@ -116,22 +119,23 @@ pub(super) fn parse_bills(text: &str, is_house_bill: bool) -> impl Iterator<Item
 /// Returns whether a cell in a unit column holds a count or a package type rather than a mass unit.
 pub(super) fn is_count(text: &str) -> bool {
     !text.contains(char::is_alphabetic)
-        || contains_word(PACKAGE_WORDS, text)
+        || vocabulary::is("word.package", text)
         || contains_word("ea each pc pce set sets", text)
 }
 
 /// Returns whether `text` contains only numbers, codes and common title words.
 pub(super) fn is_boilerplate(text: &str) -> bool {
     let is_common = |word: &String| {
-        word.len() < 3 || word.contains(|c: char| c.is_ascii_digit()) || contains_word(COMMON_WORDS, word)
+        (word.is_ascii() && (word.len() < 3 || word.contains(|c: char| c.is_ascii_digit())))
+            || vocabulary::is("word.common", word)
     };
-    words(text).iter().all(|word| word.is_ascii() && is_common(word))
+    words(text).iter().all(is_common)
 }
 
 /// Returns whether `text` contains a word such as "total".
 pub(super) fn mentions_total(text: &str) -> bool {
-    text.split(|c: char| !c.is_alphabetic())
-        .any(|word| word.len() > 2 && contains_word(TOTAL_WORDS, word))
+    text.split(char::is_numeric)
+        .any(|part| vocabulary::mentions("total", part))
 }
 
 /// Counts the words with at least three letters and no digits. A code has at most one such word.
@@ -173,8 +177,8 @@ pub(super) fn find_container_numbers(text: &str) -> impl Iterator<Item = Equipme
 
 /// Strips a leading or trailing mass unit. Returns the remaining text and the unit in grams.
 pub(super) fn split_unit(text: &str) -> (&str, Option<f64>) {
-    let end = text.rfind(|c: char| c.is_ascii_digit()).map_or(0, |at| at + 1);
-    let start = text.find(|c: char| c.is_ascii_digit()).unwrap_or(0);
+    let end = text.trim_end_matches(|c: char| !c.is_numeric()).len();
+    let start = text.find(char::is_numeric).unwrap_or(0);
     match (&text[..start], &text[end..]) {
         ("", "") => (text, None),
         (before, "") if before.ends_with(' ') && !before.contains('-') && parse_mass_unit(before).is_some() => {
@@ -191,8 +195,8 @@ pub(super) fn is_amount(text: &str) -> bool {
 
 /// Strips a trailing package type from a count.
 pub(super) fn strip_package_type(text: &str) -> &str {
-    let number = text.trim_end_matches(|c: char| c.is_ascii_alphabetic());
-    if contains_word(PACKAGE_WORDS, &text[number.len()..]) {
+    let number = text.trim_end_matches(|c: char| c.is_alphabetic() || is_combining_mark(c));
+    if vocabulary::is("word.package", &text[number.len()..]) {
         number
     } else {
         text
@@ -202,6 +206,7 @@ pub(super) fn strip_package_type(text: &str) -> &str {
 /// Parses an HS code, restoring the zeros that a spreadsheet drops from numeric cells (`90111`, `901.1`). The flag is
 /// true if a leading zero was restored.
 pub(super) fn parse_hs_code(text: &str) -> Option<(String, bool)> {
+    let text = &*ascii_digits(text);
     let digits = match text.split_once(['.', ',']) {
         Some((heading, rest)) if (3..=4).contains(&heading.len()) && (1..=2).contains(&rest.len()) && rest != "0" => {
             format!("{heading}{rest:0<2}")
@@ -220,7 +225,12 @@ pub(super) fn parse_hs_code(text: &str) -> Option<(String, bool)> {
 
 /// Parses an ISO 6346 size and type code, or a trade abbreviation such as `40'HC`.
 pub(super) fn parse_size_type(text: &str) -> Option<String> {
-    let text = words(text).concat().to_uppercase().replace("FT", "");
+    let mut words = words(text);
+    words.retain(|word| !vocabulary::is("word.feet", word));
+    let text = words.concat().to_uppercase().replace("FT", "");
+    if let Some(length) = tare::length_code(&text) {
+        return Some(length.to_owned());
+    }
     let (length, kind) = text.split_at_checked(2)?;
     let (is_high_cube, kind) = match kind {
         "GP" | "DV" | "DC" | "DRY" | "ST" | "STD" | "SD" => (false, "G1"),
@@ -248,32 +258,18 @@ pub(super) fn parse_size_type(text: &str) -> Option<String> {
     }
 }
 
-/// Parses a full/empty status, returning true for empty. Yes/no values are accepted only under the header "Empty".
+/// Parses a full/empty status, returning true for empty. Yes and no are accepted only under a header such as "Empty".
 pub(super) fn parse_empty_status(text: &str, header: &str) -> Option<bool> {
-    let text = normalize_code(text);
-    let is_yes_no_column = || words(header) == ["empty"];
-    match () {
-        () if contains_word("E EMPTY MT MTY", &text)
-            || (contains_word("Y YES TRUE 1", &text) && is_yes_no_column()) =>
-        {
-            Some(true)
-        }
-        () if contains_word("F FULL FCL LCL FCL/FCL LCL/LCL LADEN LOADED", &text)
-            || (contains_word("N NO FALSE 0", &text) && is_yes_no_column()) =>
-        {
-            Some(false)
-        }
-        () => None,
+    let text = normalize_code(Some(text).filter(|text| !text.contains('?'))?);
+    if let Some(status) = vocabulary::find_under("status", &text, header) {
+        return Some(status == "empty");
     }
+    let asks_if_empty = vocabulary::find("status", header).filter(|_| words(header).len() == 1)? == "empty";
+    vocabulary::is_any(&["yes", "no"], &text).then(|| vocabulary::is("yes", &text) == asks_if_empty)
 }
 
 pub(super) fn parse_direction(text: &str) -> Option<Direction> {
-    match words(text).concat().as_str() {
-        "i" | "im" | "imp" | "imprt" | "inbound" => Some(Direction::Import),
-        "e" | "ex" | "exp" | "exprt" | "outbound" => Some(Direction::Export),
-        "t" | "ts" | "trshp" | "tranship" | "transship" => Some(Direction::Transhipment),
-        other => other.parse().ok(),
-    }
+    vocabulary::find("direction", text)?.parse().ok()
 }
 
 /// Parses a UN/LOCODE, either on its own or in brackets after the port name.

@@ -63,7 +63,8 @@ impl<'a> Reader<'a> {
             );
             self.collect_names(&cells);
             let ids: Vec<_> = containers_in(row).collect();
-            let is_text = |field: &Field<'_>| !is_boilerplate(field.text) && self.mapping.meaning(field.text).is_none();
+            let is_text =
+                |field: &Field<'_>| !is_boilerplate(field.text) && !notes::is_header_text(field.text, mapping);
             let is_cover_row = !sheet.hidden
                 && sheet_containers.is_empty()
                 && cells.len() <= 2 * row.as_slice().matches(':').count().max(1);

@@ -110,6 +110,7 @@ impl<'a> Reader<'a> {
                 .filter_map(|field| Some((field.position, draft.usage.relevance_if_unused(&field.position)?)));
             fields.unusable.extend(unread);
         }
+        let notation = self.notation;
         let Some(draft) = self.add_fields(entry, &fields.labelled, FieldSource::Title)? else {
             return self.report_rejected_row(row.container_text(), fields);
         };
@@ -119,6 +120,16 @@ impl<'a> Reader<'a> {
                 "parties",
                 detail!("list-row-without-party"),
             );
+        }
+        if row.has_placeholder_trader() {
+            draft.add_finding(
+                FindingCode::ElementMissing,
+                "parties",
+                detail!("list-party-placeholder"),
+            );
+        }
+        if let Some((field, first_line)) = fields.shared_mass {
+            draft.add_shared_mass(&field, first_line, &fields.cells, notation);
         }
         draft.has_merged_mass_cell |= fields.has_merged_mass_cell;
         for (position, relevance) in fields.unusable {

@@ -18,6 +18,8 @@ pub(super) struct RowFields<'a> {
     pub(super) labelled: Vec<Field<'a>>,
     /// Cells to report as unread.
     pub(super) unusable: Vec<(CellPosition, Relevance)>,
+    /// A gross mass that several containers share, and the first line of its cell.
+    pub(super) shared_mass: Option<(Field<'a>, u64)>,
     /// Whether the gross mass is in a merged cell that spans several rows of this container.
     pub(super) has_merged_mass_cell: bool,
 }
@@ -45,6 +47,9 @@ impl<'a> RowFields<'a> {
                 text,
                 position: row.cell_position(column),
             };
+            if meaning.column == Column::Gross && state.row_container_count > 1 {
+                fields.shared_mass.get_or_insert((field, row.line));
+            }
             if let Some(relevance) = unusable_relevance(field, state.row_container_count) {
                 fields.unusable.push((field.position, relevance));
                 continue;
@@ -57,6 +62,9 @@ impl<'a> RowFields<'a> {
                     .entry((column, first))
                     .or_insert_with(|| row.spans_other_container(first, last, id));
                 if is_shared {
+                    if meaning.column == Column::Gross {
+                        fields.shared_mass.get_or_insert((field, first));
+                    }
                     fields.add_shared_quantity(field);
                     continue;
                 }
@@ -110,6 +118,9 @@ fn unusable_relevance(field: Field<'_>, container_count: usize) -> Option<Releva
         let is_screened = column.is_screened() || matches!(column, Column::Bill | Column::HouseBill);
         return Some(if is_screened { Relevance::Text } else { Relevance::Value });
     }
-    let is_shared = container_count > 1 && (is_additive(column) || column.is_mass()) && values::is_amount(field.text);
+    let is_shared = container_count > 1
+        && column != Column::BillMass
+        && (is_additive(column) || column.is_mass())
+        && values::is_amount(field.text);
     is_shared.then_some(Relevance::Value)
 }

@@ -3,6 +3,7 @@
 use csv::StringRecord;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::manifest::PartyRole;
+use portcullis_domain::routing::BillNo;
 
 use super::SheetState;
 use crate::container_list::columns::{Column, ColumnMeaning};
@@ -14,6 +15,7 @@ use crate::container_list::values::{
 };
 use crate::container_list::{ListError, notes};
 use crate::table::{Sheet, TableError};
+use crate::vocabulary;
 
 /// A row below a table's header.
 pub(super) struct TableRow<'a> {
@@ -176,6 +178,17 @@ impl<'a> TableRow<'a> {
         new_goods.map(|(column, _)| column)
     }
 
+    /// Returns the first goods column that may name goods.
+    pub(super) fn goods_column(&self) -> Option<usize> {
+        let is_goods = |(index, text): &(usize, &str)| {
+            self.column_kind(*index) == Column::Goods
+                && !values::is_amount(text)
+                && !values::is_placeholder(text)
+                && !vocabulary::is("total", text)
+        };
+        non_empty_cells(self.cells).find(is_goods).map(|(index, _)| index)
+    }
+
     pub(super) fn is_total(&self, state: &SheetState<'_>, is_new_container: bool) -> bool {
         let lists_nothing = self.container_text().is_empty() && self.new_goods_column(state).is_none();
         non_empty_cells(self.cells).any(|(index, text)| match self.column_kind(index) {
@@ -183,6 +196,49 @@ impl<'a> TableRow<'a> {
             // "Total" may be a company name, and a row with a new container is not a total.
             Column::Goods => mentions_total(text) && is_boilerplate(text) && !is_new_container,
             _ => lists_nothing && mentions_total(text) && is_boilerplate(text),
+        })
+    }
+
+    /// Returns the row's only text if it is shaped like a total: amounts, and at most one label.
+    pub(super) fn sole_label(&self) -> Option<&'a str> {
+        let mut labels = non_empty_cells(self.cells).filter(|(index, text)| match self.column_kind(*index) {
+            _ if values::is_placeholder(text) => false,
+            Column::MassUnit | Column::Irrelevant => false,
+            _ => !values::is_amount(text),
+        });
+        let label = labels.next().map_or("", |(_, text)| text);
+        let has_code = self.has_value(|column| matches!(column, Column::HsCode | Column::UnNumber))
+            || label.matches(char::is_numeric).count() > 3;
+        (labels.next().is_none() && !has_code).then_some(label)
+    }
+
+    /// Returns the bill of a row that says that its cargo has no container: the master, or else the house bill.
+    pub(super) fn bill_without_container(&self) -> Option<BillNo> {
+        if !vocabulary::is("no-container", self.container_text()) {
+            return None;
+        }
+        [Column::Bill, Column::HouseBill].into_iter().find_map(|kind| {
+            let cells = self
+                .texts
+                .iter()
+                .enumerate()
+                .filter(|(index, _)| self.column_kind(*index) == kind);
+            cells
+                .flat_map(|(_, text)| values::parse_bills(text, false))
+                .find_map(|(_, bill)| Some(bill?.number))
+        })
+    }
+
+    /// Whether a word such as "unknown" stands for a trader's name.
+    pub(super) fn has_placeholder_trader(&self) -> bool {
+        use PartyRole::{Consignee, Consignor, Exporter, Importer};
+        let is_named = |kind| self.has_value(|column| column == kind);
+        non_empty_cells(self.cells).any(|(index, text)| {
+            let kind = self.column_kind(index);
+            matches!(kind, Column::Party(Consignee | Consignor | Exporter | Importer))
+                && self.texts[index].is_empty()
+                && text.contains(char::is_alphabetic)
+                && !is_named(kind)
         })
     }
 
@@ -224,7 +280,7 @@ impl<'a> TableRow<'a> {
         non_empty_cells(self.cells).all(|(_, text)| is_boilerplate(text)) && notes::default_unit(self.cells).is_some()
     }
 
-    fn has_value(&self, predicate: fn(Column) -> bool) -> bool {
+    fn has_value(&self, predicate: impl Fn(Column) -> bool) -> bool {
         non_empty_cells(self.cells)
             .any(|(index, _)| predicate(self.column_kind(index)) && !self.texts[index].is_empty())
     }

@@ -40,6 +40,8 @@ pub(super) struct SheetState<'a> {
     /// The entries read so far from the latest container cell.
     pub(super) row_entries: Vec<usize>,
     pub(super) stray_references: StrayReferences<'a>,
+    /// The label of the last total that only its sum revealed.
+    pub(super) total_label: Option<&'a str>,
     /// Entries since the last "Total" row.
     pub(super) entries_since_total: Vec<usize>,
     /// Entries above the last "Total" row, except those already flagged for review because of a wrong total.

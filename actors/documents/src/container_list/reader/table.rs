@@ -1,6 +1,7 @@
 //! Reads each table row as a total, a note or a container's data.
 
 use portcullis_domain::detail;
+use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::{Finding, FindingCode};
 
 use super::fields::RowFields;
@@ -34,7 +35,9 @@ impl<'a> Reader<'a> {
             .cloned()
             .or_else(|| parse_container_number(container_text));
         let is_new_container = id.as_ref().is_some_and(|id| !self.entry_indices.contains_key(id));
-        let is_total = row.is_total(state, is_new_container);
+        let id = id.or_else(|| row.bill_without_container().as_ref().map(EquipmentId::for_bill));
+        let is_total = row.is_total(state, is_new_container)
+            || (id.is_none() && container_index == 0 && self.is_total_by_sum(state, &row));
         if is_total || (id.is_none() && row.is_note(state, self.mapping)) {
             self.read_note_row(state, &row, is_total)?;
             return Ok(None);
@@ -74,6 +77,40 @@ impl<'a> Reader<'a> {
         }
         state.finish_row(row, entry, source);
         Ok(Some(entry))
+    }
+
+    /// Returns whether a row without a container is a total whose label is unknown. Since cargo can equal the sum above
+    /// by chance, either reading gets a finding, and a total's label in the goods column stays unread.
+    fn is_total_by_sum(&mut self, state: &mut SheetState<'a>, row: &TableRow<'a>) -> bool {
+        let Some(row_count) = self.totals.rows_summing_to(&self.amounts(row, state.grams_per_unit)) else {
+            return false;
+        };
+        // Two equal items are more common than the total of a single row.
+        let label = row
+            .sole_label()
+            .filter(|label| row_count > 1 || !row.omits_container || state.total_label == Some(label));
+        let (code, detail) = match label {
+            Some(_) => (
+                FindingCode::CountedOnce,
+                detail!("list-sum-read-as-total", line = row.line),
+            ),
+            None if row.container_text().is_empty() && !row.is_note(state, self.mapping) => (
+                FindingCode::CountDiffers,
+                detail!("list-sum-read-as-cargo", line = row.line),
+            ),
+            None => return false,
+        };
+        if let Some((entry, _)) = state.last_entry
+            && let Ok((.., draft)) = &mut self.entries[entry].container
+        {
+            draft.add_finding(code, "total", detail);
+            // Even goods that repeat the row above may be a further lot.
+            draft
+                .unread_goods
+                .extend(label.and(row.goods_column()).map(|column| row.cell_position(column)));
+        }
+        state.total_label = label.or(state.total_label);
+        label.is_some()
     }
 
     fn amounts<'r>(&self, row: &'r TableRow<'_>, unit_grams: Option<f64>) -> totals::AmountRow<'r> {

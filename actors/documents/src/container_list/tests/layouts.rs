@@ -106,9 +106,9 @@ fn merged_cells_apply_to_each_row_and_a_merged_mass_counts_once() {
         assert_eq!(
             (
                 container.manifest.routing.bills.len(),
-                container.findings[0].field.as_str()
+                container.manifest.mass_bound_g()
             ),
-            (1, "column E")
+            (1, Some(9_000_000))
         );
     }
     let container = &containers(xlsx(
