@@ -424,7 +424,11 @@ mod tests {
     use super::*;
 
     fn preview(content: &[u8]) -> Preview {
-        let input_spec = InputSpec::new(Format::detect(content, &[]), None, &[]).unwrap();
+        let input_spec = InputSpec {
+            format: Format::detect(content, &[]),
+            columns: Mapping::default(),
+            layout: None,
+        };
         build_preview(Path::new("file"), content, &input_spec, None).unwrap()
     }
 
