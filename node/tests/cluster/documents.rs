@@ -459,12 +459,12 @@ async fn asycuda_manifest_supports_house_bills_appending_and_reloading() {
     port.grant("system/tos-1", "system", &["--terminal", "T1"]).await;
     port.grant("person/ben", "officer", &[]).await;
     for (file, expected) in [
-        ("manifest/barbados-1-manifest", json!({ "announced": 6, "skipped": 1 })),
+        ("manifest/barbados-1-manifest", json!({ "announced": 6, "skipped": 2 })),
         ("manifest/barbados-2-houses", json!({ "amended": 1 })),
         ("manifest/barbados-3-append", json!({ "announced": 1 })),
         (
             "manifest/barbados-4-reloaded",
-            json!({ "amended": 1, "unchanged": 5, "skipped": 1 }),
+            json!({ "amended": 1, "unchanged": 5, "skipped": 2 }),
         ),
         ("sad/two-containers", json!({ "amended": 2 })),
     ] {

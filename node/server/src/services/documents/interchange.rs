@@ -507,6 +507,7 @@ mod tests {
             now: Timestamp(10 * DAY_MS),
             time_zone: jiff::tz::TimeZone::fixed(jiff::tz::offset(-3)),
             cluster_version: 5,
+            locale: portcullis_documents::table::Locale::default(),
         };
         let hour_of = |hour: u64, offset_minutes| {
             let at = edifact::DateTime {
