@@ -244,6 +244,10 @@ impl ManifestDraft {
         }
     }
 
+    fn is_empty(&self) -> bool {
+        self.is_listed_as_empty && !self.manifest.routing.full
+    }
+
     pub(super) fn has_goods(&self) -> bool {
         !self.manifest.goods.is_empty()
     }
@@ -364,7 +368,7 @@ impl ManifestDraft {
             }
         }
         self.manifest.size_type = self.codes[0].as_deref().unwrap_or_default().into();
-        let is_empty = self.is_listed_as_empty && !self.manifest.routing.full;
+        let is_empty = self.is_empty();
         if self.masses.apply_to(&mut self.manifest, is_empty) {
             self.add_finding(FindingCode::CountedOnce, "gross mass", detail!("list-mass-repeated"));
         }

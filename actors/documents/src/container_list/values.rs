@@ -91,7 +91,7 @@ pub(super) fn has_prose(text: &str) -> bool {
     let has_number = text.bytes().filter(u8::is_ascii_digit).count() >= 3;
     let mut words = text.split(|c: char| !c.is_alphanumeric()).filter(|word| {
         Relevance::of_unknown_field(word) == Relevance::Text
-            && !vocabulary::is_any(&["word.common", "word.package", "word.harmless"], word)
+            && !vocabulary::is_any(&["word.common", "word.package", "word.harmless", "total"], word)
     });
     let is_code_prefix =
         |word: &str| has_number && word.len() <= 4 && word.bytes().all(|byte| byte.is_ascii_uppercase());
@@ -127,7 +127,7 @@ pub(super) fn is_count(text: &str) -> bool {
 pub(super) fn is_boilerplate(text: &str) -> bool {
     let is_common = |word: &String| {
         (word.is_ascii() && (word.len() < 3 || word.contains(|c: char| c.is_ascii_digit())))
-            || vocabulary::is("word.common", word)
+            || vocabulary::is_any(&["word.common", "total"], word)
     };
     words(text).iter().all(is_common)
 }

@@ -55,16 +55,14 @@ fn excessive_mass(drafts: &BillDrafts<'_>) -> Option<u64> {
         .filter(|grams| drafts.len() > 1 && drafts.iter().all(|draft| *grams > draft.payload_max_g()))
 }
 
-/// Returns the mass that the list states for the containers together, if none has its own.
+/// Returns the mass that the list states for the containers together.
 fn stated_mass(drafts: &BillDrafts<'_>) -> Option<u64> {
     let masses = || drafts.iter().map(|draft| &draft.bill_masses);
     let stated = common_value(masses().flat_map(|masses| &masses.stated).map(|(grams, _)| *grams));
     let cells = masses().flat_map(|masses| &masses.shared);
     let cells = BTreeMap::from_iter(cells.map(|(grams, (sheet, ..), line)| ((sheet, line), *grams)));
     let shared = (drafts.len() > 1 && masses().all(|masses| !masses.shared.is_empty())).then(|| cells.values().sum());
-    stated
-        .or(shared)
-        .filter(|_| drafts.iter().all(|draft| draft.listed_mass_g() == 0))
+    stated.or(shared.filter(|_| gross_masses(drafts).next().is_none()))
 }
 
 /// Counts each bill's mass once. Call after all rows are read.
@@ -89,15 +87,24 @@ pub(in crate::container_list) fn resolve_bill_masses<'a>(drafts: impl Iterator<I
     // A single bill may be a typing error, and each bill with varying masses is evidence to the contrary.
     let list_repeats_masses = excessive_count > 1 + varying.count();
     for ((bill, _), drafts) in bills {
-        let repeated = repeated_mass(&drafts).filter(|_| list_repeats_masses);
-        if let Some(grams) = repeated
-            .or_else(|| excessive_mass(&drafts))
-            .or_else(|| stated_mass(&drafts))
-            .filter(|grams| *grams > 0)
+        let stated = stated_mass(&drafts);
+        let repeated = repeated_mass(&drafts)
+            .filter(|_| list_repeats_masses)
+            .or_else(|| excessive_mass(&drafts));
+        let Some(grams) = repeated.or(stated).filter(|grams| *grams > 0) else {
+            continue;
+        };
+        let (count, are_all_empty) = (drafts.len() as u64, drafts.iter().all(|draft| draft.is_empty()));
+        for draft in drafts
+            .into_iter()
+            .filter(|draft| repeated.is_some() || draft.listed_mass_g() == 0)
         {
-            let count = drafts.len() as u64;
-            for draft in drafts {
-                draft.set_bill_mass(&bill, grams, count);
+            draft.remove_row_masses();
+            // An empty container's share shows whether it is too heavy to be empty.
+            if count == 1 || are_all_empty {
+                draft.manifest.gross_mass_g = Some(grams / count);
+            } else if !draft.is_empty() {
+                draft.manifest.share_mass(Some(bill.clone()), grams);
             }
         }
     }
@@ -136,7 +143,8 @@ impl ManifestDraft {
         }
     }
 
-    fn set_bill_mass(&mut self, bill: &BillNo, grams: u64, container_count: u64) {
+    /// Removes the masses that the bill's mass replaces.
+    fn remove_row_masses(&mut self) {
         let BillMasses { gross, stated, shared } = std::mem::take(&mut self.bill_masses);
         for position in stated.iter().map(|cell| cell.1).chain(shared.iter().map(|cell| cell.1)) {
             self.usage.mark_used(&position);
@@ -149,12 +157,6 @@ impl ManifestDraft {
             self.masses.largest_unitless = None;
             self.mass_columns = MassColumns::default();
             self.add_finding(FindingCode::CountedOnce, "gross mass", detail!("list-mass-of-bill"));
-        }
-        // An empty container's share shows whether it is too heavy to be empty.
-        if container_count == 1 || (self.is_listed_as_empty && !self.manifest.routing.full) {
-            self.manifest.gross_mass_g = Some(grams / container_count);
-        } else {
-            self.manifest.share_mass(Some(bill.clone()), grams);
         }
     }
 }

@@ -239,10 +239,10 @@ proptest! {
             "<column.container>|<column.bill>|<column.house-bill>|<column.status>|<column.goods>|<column.hs-code>|\
              <column.un-number>|<column.origin>|<column.gross> (<unit.kg>)|<column.packages>|<party.consignee>|\
              <column.address>|<party.consignor>|<column.direction>|<column.vessel>|<column.seal>\n\
-             {A}|EXL100|H100|<status.full>|Tea|<090210>|<no>|<{country}>|<{mass}>|<12> <word.package>|One|1 Quay|Two|\
+             {A}|EXL100|H100|<status.full>|Tea|<180400>|<no>|<{country}>|<{mass}>|<12> <word.package>|One|1 Quay|Two|\
              <direction.import>|STAR|S100\n\
              {B}|EXL200||<status.empty>|<empty-container>||||||<ditto>||<placeholder>|<direction.export>|STAR|\n\
-             Total||||||||<{mass}> <unit.kg>|<12>||||||"
+             ||||<total>||||<{mass}> <unit.kg>|<12>||||||"
         );
         let english = translate(&template, "en", |spellings| spellings[0].to_owned());
         let mut choices = choices.into_iter();

@@ -42,6 +42,15 @@ fn a_mass_for_several_containers_bounds_each() {
     ] {
         assert_eq!(masses(&format!("Container,B/L,Goods,{text}")), [[None, Some(8_000)]; 2]);
     }
+    let mixed = format!(
+        "Container,B/L,Goods,B/L weight,Weight\n{A},EXL100,Tea,30000,9000\n{B},EXL100,Tea,30000,\n\
+         TSTU1000001,EXL100,Empty,30000,"
+    );
+    assert_eq!(
+        masses(&mixed),
+        [[Some(9_000), None], [None, Some(30_000)], [None, None]]
+    );
+    assert!(!containers(mixed).iter().any(has_unread_text));
     let maybe_pounds = containers(format!("Container,B/L,Goods,Weight\n{}", bill(100, 52_000)));
     assert!(maybe_pounds.iter().all(has_unread_text));
 }
