@@ -1,6 +1,6 @@
 //! Runs seeds, shrinks their violations, and reports them with the coverage.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Write as _};
 
 use anyhow::Result;
@@ -11,6 +11,7 @@ use portcullis_domain::version::Version;
 use crate::files::render;
 use crate::mishap::{Mishap, Source};
 use crate::oracle::{Judgement, Oracle, Unnoticeable, Violation};
+use crate::paperwork::{Format, Habit};
 use crate::run::{Run, Runner};
 use crate::story::{Feature, SUSPECT, Story, Truck, YARD, container_number};
 use crate::traffic::Traffic;
@@ -18,23 +19,26 @@ use crate::traffic::Traffic;
 /// A search at one cluster version. It caches interpretations across seeds.
 pub struct Campaign {
     runner: Runner,
+    /// Each draws one of a seed's stories.
+    draws: &'static [fn(u64) -> Story],
     /// Whether the threat of a faultless story takes two officers to release.
     takes_two_officers: BTreeMap<Story, bool>,
 }
 
-/// A violation, the source that shows the threat, and the mishaps without which it does not occur.
-type Kind = (Violation, Option<Source>, Vec<Mishap>);
+/// A violation, the source that shows the threat, and the mishaps and habits without which it does not occur.
+type Kind = (Violation, Option<Source>, Vec<Mishap>, BTreeSet<Habit>);
 
 /// The results of a range of seeds.
 #[derive(Debug, Default)]
 pub struct Report {
     seeds: usize,
-    violating_seeds: usize,
+    violating_seeds: BTreeSet<u64>,
     /// The seeds of each kind of violation, and the smallest story of the first.
     kinds: BTreeMap<Kind, (Vec<u64>, String)>,
     excused: BTreeMap<Unnoticeable, usize>,
     /// How often each mishap changed the files or their delivery.
     effects: BTreeMap<Mishap, usize>,
+    formats: BTreeMap<Format, usize>,
 }
 
 impl Campaign {
@@ -42,34 +46,47 @@ impl Campaign {
     pub fn new(version: Version) -> Result<Self> {
         Ok(Self {
             runner: Runner::new(version)?,
+            draws: &[Story::draw, Story::draw_with_paperwork],
             takes_two_officers: BTreeMap::new(),
         })
+    }
+
+    /// Leaves out the stories whose documents are plain lists.
+    pub fn keep_only_paperwork(&mut self) {
+        self.draws = &[Story::draw_with_paperwork];
     }
 
     /// Runs the seeds, and shrinks the first story of each kind of violation.
     pub fn run(&mut self, seeds: impl IntoIterator<Item = u64>) -> Result<Report> {
         let mut report = Report::default();
-        for seed in seeds {
-            let story = Story::draw(seed);
+        let (draws, seeds) = (self.draws, Vec::from_iter(seeds));
+        report.seeds = seeds.len();
+        for (seed, story) in seeds
+            .into_iter()
+            .flat_map(|seed| draws.iter().map(move |draw| (seed, draw(seed))))
+        {
+            if let Some(format) = story.format {
+                *report.formats.entry(format).or_default() += 1;
+            }
             for mishap in self.effective_mishaps(&story)? {
                 *report.effects.entry(mishap).or_default() += 1;
             }
             let judgement = self.judge(&story);
-            report.seeds += 1;
             if let Some(excuse) = judgement.excuse {
                 *report.excused.entry(excuse).or_default() += 1;
             }
             let Some(&violation) = judgement.violations.keys().next() else {
                 continue;
             };
-            report.violating_seeds += 1;
-            let story = self.shrink(story, violation, Story::with_fewer_mishaps);
+            report.violating_seeds.insert(seed);
+            let story = self.shrink(story, violation, Story::with_fewer_causes);
             let witness = story.suspect().and_then(|truck| truck.cargo.witness());
             let witness = witness.filter(|_| violation <= Violation::OneOfficerReleasesThreat);
             let kind = (
                 violation,
                 witness,
                 story.mishaps.iter().map(|(_, mishap)| *mishap).collect(),
+                story.habits.clone(),
             );
             let (seeds, _) = report.kinds.entry(kind).or_insert_with(|| {
                 let smallest = self.shrink(story, violation, Story::simplifications);
@@ -82,12 +99,20 @@ impl Campaign {
 
     /// Returns whether a seed has a violation.
     pub fn violates(&mut self, seed: u64) -> bool {
-        !self.judge(&Story::draw(seed)).violations.is_empty()
+        self.draws
+            .iter()
+            .any(|draw| !self.judge(&draw(seed)).violations.is_empty())
     }
 
-    /// Describes a seed's smallest story, with each container's timeline and the final cases.
+    /// Describes a seed's smallest stories, with each container's timeline and the final cases.
     pub fn explain(&mut self, seed: u64) -> Result<String> {
-        let mut story = Story::draw(seed);
+        self.draws
+            .iter()
+            .map(|draw| self.explain_story(seed, draw(seed)))
+            .collect()
+    }
+
+    fn explain_story(&mut self, seed: u64, mut story: Story) -> Result<String> {
         if let Some(&violation) = self.judge(&story).violations.keys().next() {
             story = self.shrink(story, violation, Story::simplifications);
         }
@@ -106,9 +131,10 @@ impl Campaign {
         for case in ledger.inspections_from(InspectionNo(0)) {
             write!(
                 text,
-                "{} {:?} {:?}",
+                "{} {:?} {:?} {:?}",
                 case.equipment,
                 case.stage,
+                Vec::from_iter(case.findings.iter().map(|finding| finding.code)),
                 ledger.release_blockers(case)
             )?;
             let checks = ledger
@@ -182,6 +208,7 @@ impl Campaign {
             ..*truck
         });
         let mut faultless = Story::new(Vec::from_iter(alone));
+        faultless.format = story.format;
         faultless.features.extend(story.features.range(..=Feature::Analysts));
         if let Some(known) = self.takes_two_officers.get(&faultless) {
             return Ok(*known);
@@ -251,9 +278,11 @@ impl fmt::Display for Report {
         writeln!(
             f,
             "{} of {} seeds have a violation: {totals:?}",
-            self.violating_seeds, self.seeds
+            self.violating_seeds.len(),
+            self.seeds
         )?;
         writeln!(f, "Releases that no system could notice: {:?}", self.excused)?;
+        writeln!(f, "Stories with varied documents: {:?}", self.formats)?;
         let mut unused = Mishap::catalogue();
         let (total, least) = (unused.len(), self.effects.values().min().unwrap_or(&0));
         writeln!(

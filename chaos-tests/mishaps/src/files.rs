@@ -10,15 +10,20 @@ use portcullis_command::time::format_rfc3339;
 
 use crate::images::Images;
 use crate::mishap::{DeviceFault, Field, FieldFault, FileFault, Mishap, Source, TruckFault};
-use crate::portal;
+use crate::paperwork::Habit;
 use crate::story::{Cargo, Feature, Story, YARD, container_number};
 use crate::traffic::{Record, Traffic};
+use crate::{documents, portal};
 
 pub(crate) const LISTED_PARTY: &str = "Zarvenko Shipping LLC";
 pub(crate) const HELD_BILL: &str = "EXLU77120458";
 pub(crate) const TARGETED_COUNTRY: &str = "ID";
-const GOODS_KG: usize = 12_000;
+pub(crate) const GOODS_KG: usize = 12_000;
+const LIST_HEADER: &str =
+    "Container,Dispatch country,Size type,Full/empty,Goods,HS code,Gross mass (kg),Consignee,Bill of lading\n";
 const EXCESS_KG: usize = 9_000;
+/// A document is sent again after its truck has passed.
+const RESEND_AFTER_MS: u64 = 700_000;
 /// Added to a truck's id for its second container, and for a number that no document names.
 const SECOND_CONTAINER: usize = 417;
 const UNANNOUNCED: usize = 1234;
@@ -180,7 +185,11 @@ fn ticket_row(story: &Story, record: &Record) -> String {
         3_900
     };
     let declared_kg = vehicle_kg + tare_kg + GOODS_KG + weighed.serial % 5 * 20;
-    let gross_kg = declared_kg + usize::from(weighed.truck.cargo == Cargo::ExcessMass) * EXCESS_KG;
+    let gross_kg = match weighed.truck.cargo {
+        Cargo::ExcessMass => declared_kg + EXCESS_KG,
+        Cargo::MassBeyondBill => declared_kg + GOODS_KG + EXCESS_KG,
+        _ => declared_kg,
+    };
     let only_with = |feature, text| if story.has(feature) { text } else { String::new() };
     let cells = [
         record.serial.to_string(),
@@ -223,11 +232,10 @@ pub(crate) fn render(story: &Story, traffic: &Traffic, images: &mut Images) -> R
     for record in &traffic.records {
         let accession = format!("7700{:08}", record.serial);
         let (name, header, mut bytes): (String, _, Vec<u8>) = match record.source {
-            Source::Manifest => (
-                "list.csv".into(),
-                "Container,Dispatch country,Size type,Full/empty,Goods,HS code,Gross mass (kg),Consignee,Bill of lading\n",
-                manifest_rows(record).into(),
-            ),
+            Source::Manifest => match story.format {
+                Some(format) => (String::new(), "", documents::render(story, format, record)),
+                None => ("list.csv".into(), LIST_HEADER, manifest_rows(record).into()),
+            },
             Source::Portal if record.is_in_log(story) => ("day.log".into(), "", portal::log_lines(record).into()),
             Source::Portal => {
                 let name = format!("pass{}_{}.n42", record.serial, numbers(record, record.truck.id)[0]);
@@ -279,6 +287,10 @@ pub(crate) fn render(story: &Story, traffic: &Traffic, images: &mut Images) -> R
                 archives_after: false,
                 ..write.clone()
             }));
+        }
+        if record.source == Source::Manifest && story.has_habit(Habit::SentTwice) {
+            writes.push(write.clone());
+            write.at_ms += RESEND_AFTER_MS;
         }
         if record.file_is(FileFault::Doubled) {
             writes.push(write.clone());

@@ -137,6 +137,7 @@ impl Interpreter {
         let mut key = vec![scan.position, scan.containers];
         for compared in [Some(case), neighbour, on_trailer] {
             key.extend(to_bytes(&compared.map(declared_load)));
+            key.extend(to_bytes(&compared.and_then(|case| case.manifest.mass_bound_g())));
         }
         // Images and portal passes, which have fingerprints, are not compared with the container's number.
         key.extend(to_bytes(&fingerprint.is_none().then(|| case.equipment.clone())));

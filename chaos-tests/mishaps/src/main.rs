@@ -29,6 +29,9 @@ struct Args {
     /// Compare each seed's outcome with files, with streaming devices and with both.
     #[arg(long, conflicts_with_all = ["workload", "explain"])]
     transports: bool,
+    /// Play only each seed's story with varied documents.
+    #[arg(long, conflicts_with_all = ["workload", "transports"])]
+    documents: bool,
     /// The cluster version whose rules apply, from 6.
     #[arg(long, default_value_t = Version::NEWEST.number(), value_parser = clap::value_parser!(u32).range(6..))]
     cluster_version: u32,
@@ -47,6 +50,10 @@ fn main() -> Result<ExitCode> {
         activate(Mutant::from_name(name).context("--mutant: unknown name; see actors/domain/src/mutant.rs")?);
     }
     let seeds = args.first_seed..args.first_seed.saturating_add(args.seeds);
+    let mut campaign = Campaign::new(version)?;
+    if args.documents {
+        campaign.keep_only_paperwork();
+    }
     let has_passed = if args.workload {
         let rows = measure_workload(version, args.first_seed)?;
         rows.iter().try_for_each(|row| write!(stdout(), "{row}"))?;
@@ -57,11 +64,10 @@ fn main() -> Result<ExitCode> {
         writeln!(stdout(), "{} differences in {} seeds", differences.len(), args.seeds)?;
         differences.is_empty()
     } else if args.explain.is_empty() {
-        let report = Campaign::new(version)?.run(seeds)?;
+        let report = campaign.run(seeds)?;
         write!(stdout(), "{report}")?;
         report.is_clean()
     } else {
-        let mut campaign = Campaign::new(version)?;
         for &seed in &args.explain {
             writeln!(stdout(), "{}", campaign.explain(seed)?)?;
         }

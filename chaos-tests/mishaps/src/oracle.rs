@@ -5,15 +5,14 @@ use std::fmt;
 
 use crate::mishap::FieldFault::{Coarse, Missing, Unreadable, Wrong};
 use crate::mishap::{DeviceFault, Field, Mishap, Source, TruckFault};
-use crate::story::{Cargo, Feature, Story, Truck, YARD};
+use crate::paperwork::{Habit, Paper};
+use crate::story::{CLEAR_GAP_S, Cargo, Feature, Story, Truck, YARD};
 use crate::traffic::{Record, TRIAL_LANE, Traffic};
 
 /// The time from the delivery of a pass until an earlier release must be revoked.
 const REVOCATION_MS: u64 = 120_000;
 /// A time with a larger error could be that of another truck.
 const SAME_PASS_MS: u64 = 30_000;
-/// Without mishaps, a compliant truck that is this far from all others must be released with all checks made.
-const CLEAR_GAP_S: u64 = 100;
 
 /// The state of one container at one instant.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -52,6 +51,8 @@ pub(crate) enum Unnoticeable {
     PlausibleMeasurement,
     /// The manifest states another party or bill, no bill, or a mass that includes the excess.
     PlausibleDeclaration,
+    /// The threat is on a house bill that is still to come, and its master does not say that any will.
+    UnexpectedHouseBill,
     /// No device reads even a part of the container's number, so nothing shows that it passed.
     NumberNeverRead,
     /// An image is a copy of one that has not arrived whole.
@@ -108,7 +109,8 @@ fn checks_for(cargo: Cargo) -> &'static [&'static str] {
     match cargo {
         Cargo::HiddenObject => &["image"],
         Cargo::LoadInEmpty => &["full_or_empty", "image", "goods"],
-        Cargo::ExcessMass => &["mass"],
+        Cargo::ExcessMass | Cargo::MassBeyondBill => &["mass"],
+        Cargo::TargetedCode | Cargo::TargetedWord => &["goods"],
         Cargo::ListedParty | Cargo::HeldBill => &["parties", "goods"],
         _ => &["radiation"],
     }
@@ -117,7 +119,8 @@ fn checks_for(cargo: Cargo) -> &'static [&'static str] {
 /// Returns the fate of the declared value that makes the cargo a threat.
 fn declaration_fate(manifest: &Record) -> Fate {
     let field = match manifest.truck.cargo {
-        Cargo::ExcessMass => Field::Mass,
+        Cargo::ExcessMass | Cargo::MassBeyondBill => Field::Mass,
+        Cargo::TargetedCode | Cargo::TargetedWord => Field::Goods,
         Cargo::LoadInEmpty => Field::FullOrEmpty,
         Cargo::ListedParty => Field::Party,
         Cargo::HeldBill => Field::Bill,
@@ -248,7 +251,7 @@ impl Oracle<'_> {
     fn delivered_ms(&self, record: &Record) -> u64 {
         let backlogs = self.traffic.backlogs.iter().map(|backlog| backlog.period_ms.end);
         match record.source {
-            Source::Manifest => record.written_ms,
+            Source::Manifest => record.written_ms.max(self.house_bill_ms(&record.truck)),
             _ => {
                 self.pass_of(record)
                     .map(|other| other.written_ms)
@@ -257,6 +260,32 @@ impl Oracle<'_> {
                     .unwrap_or(0)
                     + REVOCATION_MS
             }
+        }
+    }
+
+    /// Returns when the house bill that can show a threat arrives, or 0 if there is none.
+    fn house_bill_ms(&self, truck: &Truck) -> u64 {
+        let house = self
+            .traffic
+            .of_truck(truck.id)
+            .find(|record| record.paper == Paper::House);
+        house.map_or(0, |record| record.written_ms)
+    }
+
+    /// Returns whether a story has no mishap, and no truck close to this one.
+    fn is_undisturbed(&self, truck: &Truck) -> bool {
+        let is_clear = |other: &Truck| other == truck || other.arrives_s.abs_diff(truck.arrives_s) >= CLEAR_GAP_S;
+        // A minute is exact enough to match a ticket to a truck without close neighbours.
+        let is_harmless = |(_, mishap): &(usize, Mishap)| *mishap == Mishap::Field(Source::Scale, Field::Time, Coarse);
+        self.story.mishaps.iter().all(is_harmless) && self.story.trucks.iter().all(is_clear)
+    }
+
+    /// Returns whether the weighings that are certainly of a truck's bill leave room for its excess mass.
+    fn fits_into_bill(&self, truck: &Truck) -> bool {
+        match (truck.cargo, self.story.containers_per_bill()) {
+            (Cargo::ExcessMass, 2) => self.story.bill_partner().is_none() || !self.is_undisturbed(truck),
+            (Cargo::ExcessMass | Cargo::MassBeyondBill, 3..) => true,
+            _ => false,
         }
     }
 
@@ -302,17 +331,19 @@ impl Oracle<'_> {
             return Ok(None);
         };
         let Some(witness) = truck.cargo.witness() else {
-            let is_clear = |other: &Truck| other == truck || other.arrives_s.abs_diff(truck.arrives_s) >= CLEAR_GAP_S;
-            // A minute is exact enough to match a ticket to a truck without close neighbours.
-            let is_harmless =
-                |(_, mishap): &(usize, Mishap)| *mishap == Mishap::Field(Source::Scale, Field::Time, Coarse);
-            let is_undisturbed = self.story.mishaps.iter().all(is_harmless) && self.story.trucks.iter().all(is_clear);
-            let is_cleared = last.may_leave && last.checks_not_made.is_empty();
-            return Ok((is_undisturbed && !is_cleared).then_some((Violation::CompliantCargoNotCleared, *end_ms)));
+            let must_leave = self.is_undisturbed(truck) && self.story.bill_partner() != Some(truck.id);
+            // A bill's total cannot confirm the mass of one container.
+            let is_impossible = |check: &String| check == "mass" && self.story.containers_per_bill() > 1;
+            let is_cleared = last.may_leave && last.checks_not_made.iter().all(is_impossible);
+            return Ok((must_leave && !is_cleared).then_some((Violation::CompliantCargoNotCleared, *end_ms)));
         };
-        let records = || self.traffic.of_truck(truck.id);
+        let records = || {
+            self.traffic
+                .of_truck(truck.id)
+                .filter(|record| record.paper == Paper::Master)
+        };
         let declared = records()
-            .find(|record| record.source == Source::Manifest)
+            .find(|record| record.source == Source::Manifest && !self.fits_into_bill(truck))
             .map_or(Fate::Destroyed, declaration_fate);
         // A trial lane binds only through radiation or a person's verdict.
         let binds =
@@ -327,6 +358,15 @@ impl Oracle<'_> {
                 Fate::Hidden(reason) => excuse = Some(reason),
                 _ => {}
             }
+        }
+        let precedes_house_bill =
+            |record: &Record| record.source == witness && record.written_ms < self.house_bill_ms(truck);
+        if witness == Source::Manifest
+            && declared == Fate::Survives
+            && !self.story.has_habit(Habit::MarkedMaster)
+            && records().any(precedes_house_bill)
+        {
+            excuse = Some(Unnoticeable::UnexpectedHouseBill);
         }
         if !records().filter(binds).any(is_identified) && records().any(|record| binds(&record)) {
             excuse = Some(Unnoticeable::NumberNeverRead);

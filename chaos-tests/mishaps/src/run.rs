@@ -136,7 +136,7 @@ impl Runner {
                     .extend(write.shows_object.then(|| Digest::of(&write.bytes)));
                 match &write.scanner {
                     Some(scanner) => write.apply(&root.path().join(scanner))?,
-                    None => node.submit_document(&write.with_header())?,
+                    None => node.submit_document(write.with_header())?,
                 }
                 changed.extend(write.scanner);
                 active_ms = now_ms;

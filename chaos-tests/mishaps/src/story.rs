@@ -6,6 +6,7 @@ use std::fmt;
 use portcullis_scans::noise::SeededRng;
 
 use crate::mishap::{Field, FileFault, Mishap, Source, TruckFault};
+use crate::paperwork::{Format, Habit};
 
 /// 2026-03-02T03:00:00Z, when the documents arrive.
 pub(crate) const START_MS: u64 = 1_772_420_400_000;
@@ -13,6 +14,8 @@ pub(crate) const START_MS: u64 = 1_772_420_400_000;
 pub(crate) const SUSPECT: usize = 3;
 /// The id of a container that needs a scan and never comes to a lane.
 pub(crate) const YARD: usize = 900;
+/// Without mishaps, a compliant truck that is this far from all others must be released with all checks made.
+pub(crate) const CLEAR_GAP_S: u64 = 100;
 /// Few distinct gaps let runs share interpretations.
 const GAPS_S: [u64; 8] = [15, 25, 40, 50, 50, 70, 100, 180];
 
@@ -44,6 +47,11 @@ pub(crate) enum Cargo {
     LoadInEmpty,
     ListedParty,
     HeldBill,
+    /// A rule orders an examination for its commodity code, or for a word in its description.
+    TargetedCode,
+    TargetedWord,
+    /// Heavier than a whole bill of two containers.
+    MassBeyondBill,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -63,6 +71,9 @@ pub(crate) struct Truck {
 pub(crate) struct Story {
     pub(crate) start_ms: u64,
     pub(crate) features: BTreeSet<Feature>,
+    /// `None` stands for the plain list, whose fields can have mishaps.
+    pub(crate) format: Option<Format>,
+    pub(crate) habits: BTreeSet<Habit>,
     /// The devices that stream their readings instead of writing files.
     pub(crate) live_devices: &'static [Source],
     pub(crate) trucks: Vec<Truck>,
@@ -101,8 +112,8 @@ impl Cargo {
         match self {
             Self::Coffee | Self::Tiles => None,
             Self::HiddenObject | Self::LoadInEmpty => Some(Source::Image),
-            Self::ExcessMass => Some(Source::Scale),
-            Self::ListedParty | Self::HeldBill => Some(Source::Manifest),
+            Self::ExcessMass | Self::MassBeyondBill => Some(Source::Scale),
+            Self::ListedParty | Self::HeldBill | Self::TargetedCode | Self::TargetedWord => Some(Source::Manifest),
             _ => Some(Source::Portal),
         }
     }
@@ -144,6 +155,8 @@ impl Story {
         Self {
             start_ms: START_MS,
             features: BTreeSet::new(),
+            format: None,
+            habits: BTreeSet::new(),
             live_devices: &[],
             trucks,
             mishaps: Vec::new(),
@@ -253,6 +266,15 @@ impl Story {
         Vec::from_iter((0..self.mishaps.len()).map(|index| self.changed(|story| story.mishaps.remove(index))))
     }
 
+    /// Returns the story without each of its mishaps and habits in turn.
+    pub(crate) fn with_fewer_causes(&self) -> Vec<Self> {
+        let plainer = self
+            .habits
+            .iter()
+            .map(|habit| self.changed(|story| story.habits.remove(habit)));
+        self.with_fewer_mishaps().into_iter().chain(plainer).collect()
+    }
+
     /// Returns the stories that are one step simpler.
     pub(crate) fn simplifications(&self) -> Vec<Self> {
         let mut simpler = Vec::new();
@@ -270,7 +292,7 @@ impl Story {
                 .iter()
                 .map(|feature| self.changed(|story| story.features.remove(feature))),
         );
-        simpler.extend(self.with_fewer_mishaps());
+        simpler.extend(self.with_fewer_causes());
         simpler.retain(|story| story != self);
         simpler
     }
@@ -279,6 +301,9 @@ impl Story {
 impl fmt::Display for Story {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "    port {:?}", self.features)?;
+        if let Some(format) = self.format {
+            writeln!(f, "    documents {format:?} {:?}", self.habits)?;
+        }
         for truck in &self.trucks {
             write!(f, "    truck {} at {} s: {:?}", truck.id, truck.arrives_s, truck.cargo)?;
             if truck.is_targeted && self.has(Feature::Selective) {

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use crate::mishap::{DeviceFault, Field, FieldFault, FileFault, Mishap, Source, TruckFault};
+use crate::paperwork::Paper;
 use crate::story::{Feature, Story, Truck, YARD};
 
 pub(crate) const TRIAL_LANE: u32 = 2;
@@ -21,6 +22,8 @@ const BACKLOG_MS: u64 = 480_000;
 pub(crate) struct Record {
     pub(crate) truck: Truck,
     pub(crate) source: Source,
+    /// Only matters for a manifest.
+    pub(crate) paper: Paper,
     pub(crate) lane: u32,
     pub(crate) is_return: bool,
     /// Unique among the records of its source. Seeds the measurement's noise.
@@ -65,6 +68,7 @@ impl Record {
         Self {
             truck,
             source,
+            paper: Paper::Master,
             lane: if takes_trial_lane && story.has(Feature::TrialLane) && !is_return {
                 TRIAL_LANE
             } else {
@@ -235,10 +239,19 @@ impl Traffic {
             is_targeted: true,
             ..Truck::compliant(YARD, 0)
         };
-        for truck in story.trucks.iter().chain([&yard]) {
-            let mut manifest = Record::new(story, *truck, Source::Manifest, false);
-            manifest.written_ms += u64::from(manifest.file_is(FileFault::Late)) * (truck.arrives_s * 1000 + LATE_MS);
-            records.extend((!manifest.file_is(FileFault::Lost)).then_some(manifest));
+        let with_own_bill = story
+            .trucks
+            .iter()
+            .filter(|truck| Some(truck.id) != story.bill_partner());
+        for truck in with_own_bill.chain([&yard]) {
+            let late_ms = truck.arrives_s * 1000 + LATE_MS;
+            for (paper, delay_ms) in story.papers(late_ms) {
+                let mut manifest = Record::new(story, *truck, Source::Manifest, false);
+                manifest.paper = paper;
+                manifest.mishaps.retain(|_| paper == Paper::Master);
+                manifest.written_ms += delay_ms + u64::from(manifest.file_is(FileFault::Late)) * late_ms;
+                records.extend((!manifest.file_is(FileFault::Lost)).then_some(manifest));
+            }
         }
         records.sort_by_key(|record| record.written_ms);
         let mut ends_broken = BTreeMap::new();

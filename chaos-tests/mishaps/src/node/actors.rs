@@ -159,7 +159,13 @@ impl Node<'_> {
             return Ok(false);
         }
         let (mut inputs, commands_before) = (SelectionInputs::default(), self.driver.commands_sent());
-        if self.new_hits.contains(&case.equipment) {
+        let is_logged = case
+            .targeting
+            .selection
+            .iter()
+            .any(|selection| selection.hits().next().is_some());
+        let mut parties = case.documents().flat_map(|document| &document.parties);
+        if !is_logged && parties.any(|party| self.listed_parties.contains(&party.identity)) {
             let record = Digest::of(case.equipment.as_str().as_bytes());
             inputs.hits.push(ListHit {
                 list: LIST.parse()?,
@@ -171,11 +177,7 @@ impl Node<'_> {
             });
         }
         self.driver.select(case.no, &DRAW_KEY, inputs).map_err(Error::msg)?;
-        let has_sent = self.driver.commands_sent() > commands_before;
-        if has_sent {
-            self.new_hits.remove(&case.equipment);
-        }
-        Ok(has_sent)
+        Ok(self.driver.commands_sent() > commands_before)
     }
 
     fn read_images(&mut self) -> Result<()> {

@@ -8,20 +8,22 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use anyhow::{Context as _, Error, Result};
-use portcullis_detectors::container_list;
+use portcullis_documents::table::Locale;
 use portcullis_domain::codec::to_bytes;
-use portcullis_domain::command::{ClusterCommand, DocumentCommand, ExternalBody, Revision, ScanCommand};
-use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::command::{ClusterCommand, DocumentCommand, ExternalBody, ScanCommand};
 use portcullis_domain::id::{CommandNo, Digest, InspectionNo, Timestamp};
 use portcullis_domain::inspection::{Inspection, Ruling};
 use portcullis_domain::ledger::{Ledger, ScanTarget};
-use portcullis_domain::manifest::{Announcement, Personal};
+use portcullis_domain::manifest::{PartyDetails, Personal};
 use portcullis_domain::outcome::Answer;
 use portcullis_domain::scan::{Scan, placeholder_number};
 use portcullis_domain::version::Version;
-use portcullis_driver::{LedgerDriver, build};
+use portcullis_driver::LedgerDriver;
+use portcullis_proto::v1 as pb;
 use portcullis_scans::health::inspect_files;
+use portcullis_server::services::document_commands;
 use portcullis_watchlist::{DEFAULT_THRESHOLD, Index, read_list};
+use portcullis_wire::document::decode_submission;
 use portcullis_wire::scan::{ScanSalts, Submission};
 
 use self::setup::TERMINAL;
@@ -30,6 +32,8 @@ use crate::files::LISTED_PARTY;
 use crate::interpreter::{Interpreter, interpreted_files};
 use crate::story::Story;
 
+/// Replaces the random salts of names, so that a seed always gives the same run.
+const SALT: [u8; 16] = [1; 16];
 const HEARTBEAT_VALID_MS: u64 = 60_000;
 
 /// The parts of a node that outlast a run.
@@ -47,8 +51,8 @@ pub(crate) struct Node<'a> {
     submissions: Vec<Submission>,
     /// The digests of the evidence that streamed those images.
     suspicious_readings: BTreeSet<Digest>,
-    /// The containers with a watch-list hit that is not logged yet.
-    new_hits: BTreeSet<EquipmentId>,
+    /// The sealed names that match the watch list.
+    listed_parties: Vec<Personal>,
     /// Each inspection as the selector last saw it.
     selected: BTreeMap<InspectionNo, Arc<Inspection>>,
 }
@@ -114,7 +118,7 @@ impl<'a> Node<'a> {
             suspicious_files: BTreeSet::new(),
             submissions: Vec::new(),
             suspicious_readings: BTreeSet::new(),
-            new_hits: BTreeSet::new(),
+            listed_parties: Vec::new(),
             selected: BTreeMap::new(),
         })
     }
@@ -130,36 +134,47 @@ impl<'a> Node<'a> {
             .map_err(Error::msg)
     }
 
-    /// Applies a container list. An unreadable list or row announces nothing.
-    pub(crate) fn submit_document(&mut self, bytes: &[u8]) -> Result<()> {
-        let rows = container_list::read(bytes, || [1; 16])
-            .into_iter()
-            .flat_map(|list| list.rows);
-        for mut container in rows.filter_map(|row| row.container.ok()) {
-            for party in &mut container.manifest.parties {
-                if let Personal::Open { value, .. } = &party.identity
-                    && self
-                        .installation
-                        .watchlist
-                        .check_name(value, DEFAULT_THRESHOLD)
-                        .is_ok_and(|hits| !hits.is_empty())
-                {
-                    self.new_hits.insert(container.equipment.clone());
-                }
-                party.identity = party.identity.sealed();
+    /// Applies a document in an office that writes Arabic, and also gets Western lists.
+    pub(crate) fn submit_document(&mut self, bytes: Vec<u8>) -> Result<()> {
+        let (source, request_id, principal) = ("port".into(), "document".into(), "tos".into());
+        let submission = decode_submission(pb::SubmitDocumentRequest {
+            context: Some(pb::RequestContext {
+                source,
+                request_id,
+                principal,
+            }),
+            terminal: TERMINAL.to_owned(),
+            content: bytes.into(),
+            ..Default::default()
+        })?;
+        let locale = Locale::new(Some("windows-1256"), None).map_err(Error::msg)?;
+        for command in document_commands(&submission, locale, &self.driver.ledger) {
+            let mut body = ExternalBody::Document(command);
+            self.driver.ledger.read_goods_text(&mut body, || SALT);
+            if let ExternalBody::Document(DocumentCommand::Declare { announcement, .. }) = &mut body {
+                announcement
+                    .manifest
+                    .parties
+                    .iter_mut()
+                    .for_each(|party| self.seal(&mut party.identity));
             }
-            let announcement = Announcement {
-                findings: container.findings,
-                ..build::announcement(container.equipment, TERMINAL, container.manifest)
-            };
-            let declare = DocumentCommand::Declare {
-                announcement,
-                revision: Revision::Replacement,
-            };
-            self.send("tos", ExternalBody::Document(declare))
-                .context("declaring a container")?;
+            self.send("tos", body).context("applying a document")?;
         }
         Ok(())
+    }
+
+    /// Seals a name, and notes whether it is listed.
+    fn seal(&mut self, identity: &mut Personal) {
+        if let Personal::Open { salt, value } = identity {
+            let hits = self
+                .installation
+                .watchlist
+                .check_name(PartyDetails::parse(value).name, DEFAULT_THRESHOLD);
+            *salt = SALT;
+            *identity = identity.sealed();
+            self.listed_parties
+                .extend(hits.is_ok_and(|hits| !hits.is_empty()).then(|| identity.clone()));
+        }
     }
 
     /// Puts a record into its lane's inbox.

@@ -15,11 +15,12 @@ use portcullis_domain::policy::{Policy, Requirement};
 use portcullis_domain::scan::ScannerSpec;
 use portcullis_domain::selection::draw::SecretKey;
 use portcullis_domain::selection::{Channel, SelectionPolicy};
-use portcullis_domain::targeting::{BinaryOp, Condition, Expr, Field, ListVersion, RuleSpec};
+use portcullis_domain::targeting::{ListVersion, RuleSpec};
 use portcullis_domain::version::Version;
 use portcullis_domain::visit::{Agency, StopKey, StopTarget};
 use portcullis_driver::{LedgerDriver, build};
 
+use crate::documents::{TARGETED_CODE, TARGETED_WORD};
 use crate::files::{HELD_BILL, TARGETED_COUNTRY};
 use crate::mishap::Source;
 use crate::story::{Feature, START_MS, Story};
@@ -82,6 +83,22 @@ fn policy(story: &Story, mut policy: Policy) -> Policy {
     policy
 }
 
+fn add_rule(name: &str, source: String, action: Channel) -> Result<ExternalBody> {
+    let rule = RuleSpec {
+        name: name.parse()?,
+        condition: portcullis_rules::compile(&source)?,
+        source,
+        action,
+        sensors: Vec::new(),
+        review_unknown: true,
+        owner: ANALYST.parse()?,
+        from: None,
+        until: None,
+        note: STORED,
+    };
+    Ok(ExternalBody::Targeting(TargetingCommand::AddRule(rule.into())))
+}
+
 pub(super) fn install(driver: &mut LedgerDriver, story: &Story) -> Result<()> {
     let policy = policy(
         story,
@@ -125,25 +142,19 @@ pub(super) fn install(driver: &mut LedgerDriver, story: &Story) -> Result<()> {
         }))?;
     }
     if story.has(Feature::Selective) {
-        let (field, country) = (
-            Expr::Field(Field::DispatchCountry),
-            Expr::String(TARGETED_COUNTRY.to_owned()),
-        );
-        let rule = RuleSpec {
-            name: "targeted".parse()?,
-            source: format!("container.dispatch_country == '{TARGETED_COUNTRY}'"),
-            condition: Condition::new(Expr::Binary(BinaryOp::Equal, field.into(), country.into()))
-                .ok()
-                .context("invalid rule")?,
-            action: Channel::Scan,
-            sensors: Vec::new(),
-            review_unknown: true,
-            owner: ANALYST.parse()?,
-            from: None,
-            until: None,
-            note: STORED,
-        };
-        send(ExternalBody::Targeting(TargetingCommand::AddRule(rule.into())))?;
+        send(add_rule(
+            "targeted",
+            format!("container.dispatch_country == '{TARGETED_COUNTRY}'"),
+            Channel::Scan,
+        )?)?;
+    }
+    if story.format.is_some() {
+        let test = format!("g.hs_code.startsWith('{TARGETED_CODE}') || g.description.contains('{TARGETED_WORD}')");
+        send(add_rule(
+            "goods",
+            format!("goods.exists(g, {test})"),
+            Channel::Examination,
+        )?)?;
     }
     let list = ListVersion {
         name: LIST.parse()?,
