@@ -94,15 +94,6 @@ pub fn commodity_codes(text: &str) -> (Vec<String>, bool) {
 /// Creates an extra item for each code and UN number that `main_item` does not already have. The whole mass stays with
 /// `main_item`.
 pub fn extra_items(main_item: &GoodsItem, codes: &[String], un_numbers: &[u16]) -> Vec<GoodsItem> {
-    let item = |code: &str, dangerous_goods| GoodsItem {
-        commodity_code: code.into(),
-        dangerous_goods,
-        gross_mass_g: main_item.gross_mass_g.map(|_| 0),
-        net_mass_g: main_item.net_mass_g.map(|_| 0),
-        packages: main_item.packages.map(|_| 0),
-        amount: None,
-        ..main_item.clone()
-    };
     let codes = codes
         .iter()
         .take(CODES_MAX)
@@ -113,12 +104,47 @@ pub fn extra_items(main_item: &GoodsItem, codes: &[String], un_numbers: &[u16]) 
         .filter(|number| main_item.dangerous_goods != Some(**number));
     let mut items = Vec::new();
     for item in codes
-        .map(|code| item(code, None))
-        .chain(numbers.map(|number| item(&main_item.commodity_code, Some(*number))))
+        .map(|code| main_item.with_further_code(code, None))
+        .chain(numbers.map(|number| main_item.with_further_code(&main_item.commodity_code, Some(*number))))
     {
         if !items.contains(&item) {
             items.push(item);
         }
     }
     items
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use portcullis_domain::goods_text::GoodsText;
+
+    use crate::test_data;
+
+    /// Each labelled code, after the index of its description among the file's distinct ones. Model-labelled.
+    const CODES: &str = "8:8302 14:841420 23:68022190 34:62059090 36:29081900 37:29157090 38:61149090 55:2202909090 \
+        56:2202909090 59:87032290 65:120190 66:120190 68:12010090 71:12010090 75:12010090 \
+        77:12010090 81:12010090 85:540720 87:540720 88:540720 90:540720 91:540720 94:12019000 \
+        99:12019000 102:12019000 103:12019000 104:12019000 108:12019000 115:68022190 119:732690 \
+        121:870830 125:6110303059 126:848310 131:848350 132:400942 135:6302600020 137:6302600020 \
+        137:5702491080 138:9403609000 140:32041630 144:9503009900 146:9503009900 148:8204110030 \
+        149:8204110030 154:8431390050";
+
+    #[test]
+    fn labelled_codes_are_found_in_real_descriptions() {
+        let Some(bytes) = test_data::load("manifests-real/ams-joined.csv") else {
+            return;
+        };
+        let (mut seen, mut found) = (BTreeSet::new(), Vec::new());
+        for row in csv::Reader::from_reader(&bytes[..]).records() {
+            let (index, description) = (seen.len(), &row.unwrap()[3]);
+            if seen.insert(Vec::from_iter(description.split_whitespace()).join(" ")) {
+                let text = GoodsText::read(description);
+                found.extend(text.commodity_codes().iter().map(|code| format!("{index}:{code}")));
+                assert!(text.un_numbers().is_empty(), "{index}");
+            }
+        }
+        assert_eq!(found.join(" "), CODES);
+    }
 }

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use portcullis_domain::detail;
 use portcullis_domain::detail::Detail;
 use portcullis_domain::finding::{Finding, FindingCode};
-use portcullis_domain::manifest::{PARTIES_MAX, PartyDetails, TEXT_MAX};
+use portcullis_domain::manifest::{DESCRIPTION_MAX, PARTIES_MAX, PartyDetails, TEXT_MAX};
 use portcullis_domain::routing::{Bill, BillNo};
 
 /// Maximum findings per code from one tracker. The last finding reports how many were omitted.
@@ -152,6 +152,12 @@ pub fn truncate_findings(findings: &mut Vec<Finding>, max: usize) {
 /// Builds the finding for a text that exceeds the manifest's length limit.
 pub fn truncation_finding(field: &str) -> Finding {
     let detail = detail!("document-text-too-long", limit = TEXT_MAX);
+    Finding::typed(FindingCode::TextUnread, field, detail)
+}
+
+/// Builds the finding for a goods description of more than [`DESCRIPTION_MAX`] characters.
+pub fn long_description_finding(field: &str) -> Finding {
+    let detail = detail!("document-text-too-long", limit = DESCRIPTION_MAX);
     Finding::typed(FindingCode::TextUnread, field, detail)
 }
 

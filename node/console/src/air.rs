@@ -191,7 +191,9 @@ pub(crate) fn section(case: &pb::Inspection) -> Markup {
                 tbody { @for gas in &air.gases { @if let Some(reading) = &gas.reading { (row(gas, reading)) } } }
             }
             @if !missing.is_empty() { p { b.tag.warn { (exposure_label(Exposure::NotMeasured)) } " " (missing.join(", ")) } }
-            @if air.carbon_dioxide_explained { p.m { (say!("air-respiring")) } }
+            @if !air.carbon_dioxide_explained_by.is_empty() {
+                p { (say!("air-respiring-words", words = air.carbon_dioxide_explained_by.join(", "))) }
+            } @else if air.carbon_dioxide_explained { p.m { (say!("air-respiring")) } }
             @for item in air.measurements.iter().rev() {
                 details.more {
                     summary { (full_timestamp(item.measured_at_ms)) ", " (person_name(&item.by)) @if item.vented { ", " (say!("air-after-venting")) } }

@@ -33,9 +33,14 @@ fn safety_warning(air: &v1::ContainerAir) -> String {
     let names = Vec::from_iter(unassessed.map(|gas| gas.gas.as_str())).join(", ");
     let unassessed =
         (!names.is_empty()).then(|| format!("Detected but not assessed, because no limit is set: {names}."));
+    let words = air.carbon_dioxide_explained_by.join(", ");
+    let explained = (!words.is_empty()).then(|| {
+        format!("Only the description explains the carbon dioxide: {words}. If the goods differ, search for people.")
+    });
     Vec::from_iter(
         [
             people,
+            explained.as_deref(),
             fumigated,
             emitting.as_deref(),
             Some(exposure),

@@ -305,7 +305,10 @@ fn read_declared_container(
         selected_id
     };
     match <[DeclaredContainer; 1]>::try_from(announce::select_containers(declaration, file, selected_id)?) {
-        Ok([only]) => Ok(((!has_no_id).then(|| only.equipment.clone()), only)),
+        Ok([only]) => Ok((
+            (!has_no_id).then(|| only.equipment.clone()),
+            only.with_goods_text_read(),
+        )),
         Err(several) => {
             let ids: Vec<&str> = several.iter().map(|declared| declared.equipment.as_str()).collect();
             let message = format!("the declaration names {} containers", ids.len());

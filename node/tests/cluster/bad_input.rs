@@ -530,7 +530,7 @@ async fn check_size_limits(cluster: &Cluster) {
     assert!(status.message().contains("4194304"), "the limit is named: {status:?}");
     // A field can exceed its own limit even if the message is small enough.
     let mut request = announce_request("req-long", "CSQU3054383", TERMINAL_WITHOUT_LANES);
-    request.announcement.as_mut().unwrap().manifest.as_mut().unwrap().goods[0].description = "x".repeat(513);
+    request.announcement.as_mut().unwrap().manifest.as_mut().unwrap().goods[0].description = "x".repeat(4_097);
     let result = cluster
         .inspection_client(2)
         .announce(deadline(request, RPC_TIMEOUT))

@@ -1,6 +1,8 @@
 //! Protobuf conversions for container air measurements and their assessment, including unit conversion.
 
-use portcullis_domain::air::{AirCheck, CarbonDioxideResult, Exposure, GasResult, Measurement};
+use portcullis_domain::air::{
+    AirCheck, CarbonDioxideResult, Exposure, GasResult, Measurement, words_explaining_carbon_dioxide,
+};
 use portcullis_domain::command::{ExternalBody, ExternalCommand, VisitCommand};
 use portcullis_domain::evidence::Score;
 use portcullis_domain::gas::{FLAMMABILITY, GASES_MAX, Gas, GasReading};
@@ -169,6 +171,10 @@ pub(crate) fn encode_air(case: &Inspection, policy: &Policy, now: Timestamp) -> 
         gas_emitting_goods: case.gas_emitting_goods().into_iter().map(u32::from).collect(),
         people_suspected: air.carbon_dioxide.suggests_people(),
         carbon_dioxide_explained: air.carbon_dioxide == CarbonDioxideResult::Explained,
+        carbon_dioxide_explained_by: match air.carbon_dioxide {
+            CarbonDioxideResult::Explained => Vec::from_iter(words_explaining_carbon_dioxide(&case.manifest)),
+            CarbonDioxideResult::Unknown | CarbonDioxideResult::Excess(_) => Vec::new(),
+        },
     }
 }
 

@@ -4,8 +4,8 @@ use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::{DETAIL_MAX, Exercise, is_exercise};
 use portcullis_domain::id::Digest;
 use portcullis_domain::manifest::{
-    Amount, Announcement, Document, FINDINGS_MAX, GOODS_ITEMS_MAX, GoodsItem, Manifest, PARTIES_MAX, Party,
-    PartyDetails, PartyRole, Personal, SEALS_MAX, TEXT_MAX,
+    Amount, Announcement, DESCRIPTION_MAX, Document, FINDINGS_MAX, GOODS_ITEMS_MAX, GoodsItem, Manifest, PARTIES_MAX,
+    Party, PartyDetails, PartyRole, Personal, SEALS_MAX, TEXT_MAX,
 };
 use portcullis_proto::v1 as pb;
 use prost::bytes::Bytes;
@@ -197,7 +197,7 @@ fn decode_goods_item(item: pb::GoodsItem) -> Result<GoodsItem, InvalidField> {
     Ok(GoodsItem {
         sequence: item.sequence,
         commodity_code: invalid::bounded_text("commodity_code", item.commodity_code, TEXT_MAX)?,
-        description: invalid::bounded_chars("description", item.description, TEXT_MAX)?,
+        description: invalid::bounded_chars("description", item.description, DESCRIPTION_MAX)?,
         gross_mass_g: item.gross_mass_g,
         net_mass_g: item.net_mass_g,
         packages: item.packages,
@@ -451,7 +451,7 @@ mod tests {
                 manifest(a).goods[0].commodity_code = "84-71".into()
             }),
             ("manifest.goods[0].description", |a| {
-                manifest(a).goods[0].description = "x".repeat(513)
+                manifest(a).goods[0].description = "x".repeat(DESCRIPTION_MAX + 1)
             }),
             ("manifest.goods[0].dangerous_goods", |a| {
                 manifest(a).goods[0].dangerous_goods = Some(70_000)

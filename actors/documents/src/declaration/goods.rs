@@ -2,7 +2,7 @@
 
 use portcullis_domain::detail;
 use portcullis_domain::finding::FindingCode;
-use portcullis_domain::manifest::{Amount, GOODS_ITEMS_MAX, GoodsItem, TEXT_MAX};
+use portcullis_domain::manifest::{Amount, DESCRIPTION_MAX, GOODS_ITEMS_MAX, GoodsItem};
 
 use super::equipment::{ContainerReference, Containers};
 use super::reader::Reader;
@@ -117,7 +117,7 @@ impl Reader {
         })
     }
 
-    /// Joins all descriptions of the goods, truncated to `TEXT_MAX` characters.
+    /// Joins all descriptions of the goods, truncated to `DESCRIPTION_MAX` characters.
     fn description(&mut self, commodity: Option<&Element<'_>>, field_path: &impl Fn(&str) -> String) -> String {
         let elements = commodity.into_iter().flat_map(|parent| &parent.children);
         let is_description = |element: &&Element<'_>| element.name.ends_with("Description") || element.name == "Name";
@@ -127,9 +127,9 @@ impl Reader {
             .collect();
         texts.dedup();
         let mut text = normalised(&texts.join("; "));
-        if let Some((end, _)) = text.char_indices().nth(TEXT_MAX) {
+        if let Some((end, _)) = text.char_indices().nth(DESCRIPTION_MAX) {
             self.truncation_finding
-                .get_or_insert_with(|| unread::truncation_finding(&field_path("Description")));
+                .get_or_insert_with(|| unread::long_description_finding(&field_path("Description")));
             text.truncate(end);
         }
         text

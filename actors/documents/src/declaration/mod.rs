@@ -133,6 +133,17 @@ pub struct DeclaredContainer {
     pub findings: Vec<Finding>,
 }
 
+impl DeclaredContainer {
+    /// Reads the goods descriptions as a node does on receipt. For tools that work without a cluster.
+    #[must_use]
+    pub fn with_goods_text_read(mut self) -> Self {
+        let mut manifest = self.manifest.into();
+        portcullis_domain::goods_text::apply(&mut manifest, &mut self.findings, || [0; 16]);
+        self.manifest = (*manifest).clone();
+        self
+    }
+}
+
 /// An error from parsing a declaration.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum DeclarationError {

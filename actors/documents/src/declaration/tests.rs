@@ -512,13 +512,13 @@ fn accents_and_spaces_are_normalised() {
 
 #[test]
 fn long_text_is_truncated_with_a_finding() {
-    let parsed = parse_replacing("Cocoa", &"ä".repeat(512)).unwrap();
+    let parsed = parse_replacing("Cocoa", &"ä".repeat(4_096)).unwrap();
     assert_eq!(
         (parsed.goods[0].item.description.len(), finding_codes(&parsed)),
-        (1_024, vec![])
+        (8_192, vec![])
     );
-    let parsed = parse_replacing("Cocoa", &"ä".repeat(513)).unwrap();
-    assert_eq!(parsed.goods[0].item.description, "ä".repeat(512));
+    let parsed = parse_replacing("Cocoa", &"ä".repeat(4_097)).unwrap();
+    assert_eq!(parsed.goods[0].item.description, "ä".repeat(4_096));
     assert_eq!(finding_codes(&parsed), [FindingCode::TextUnread]);
 }
 

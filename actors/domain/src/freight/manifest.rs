@@ -19,8 +19,10 @@ pub const SEALS_MAX: usize = 100;
 pub const PARTIES_MAX: usize = 100;
 /// Maximum number of findings per announcement.
 pub const FINDINGS_MAX: usize = 200;
-/// Maximum length of a manifest's text fields: in characters for goods descriptions, in bytes otherwise.
+/// Maximum length of a manifest's text fields other than goods descriptions, in bytes.
 pub const TEXT_MAX: usize = 512;
+/// Maximum length of a goods description, in characters. Before cluster version 7, it is [`TEXT_MAX`] characters.
+pub const DESCRIPTION_MAX: usize = 4096;
 
 /// The document that a manifest was read from.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -61,6 +63,22 @@ pub struct GoodsItem {
 canonical!(struct GoodsItem {
     sequence, commodity_code, description, gross_mass_g, net_mass_g, packages, origin, amount, dangerous_goods
 });
+
+impl GoodsItem {
+    /// Returns an item for a further commodity code or UN number of these goods. The whole mass stays with `self`.
+    #[must_use]
+    pub fn with_further_code(&self, commodity_code: &str, dangerous_goods: Option<u16>) -> Self {
+        Self {
+            commodity_code: commodity_code.into(),
+            dangerous_goods,
+            gross_mass_g: self.gross_mass_g.map(|_| 0),
+            net_mass_g: self.net_mass_g.map(|_| 0),
+            packages: self.packages.map(|_| 0),
+            amount: None,
+            ..self.clone()
+        }
+    }
+}
 
 /// A sum of money.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -300,16 +318,18 @@ impl Manifest {
         if self.seals.len() > SEALS_MAX || self.parties.len() > PARTIES_MAX {
             return Err(InvalidId::new(ID_KIND, "seals, parties", "more than 100 of a kind"));
         }
-        let goods_texts = self.goods.iter().flat_map(|item| {
-            [
-                (&item.commodity_code, item.commodity_code.len()),
-                (&item.description, item.description.chars().count()),
-                (&item.origin, item.origin.len()),
-            ]
-        });
+        if self
+            .goods
+            .iter()
+            .any(|item| item.description.chars().count() > DESCRIPTION_MAX)
+        {
+            let reason = format!("a description is longer than {DESCRIPTION_MAX} characters");
+            return Err(InvalidId::new(ID_KIND, "goods", reason));
+        }
+        let goods_texts = self.goods.iter().flat_map(|item| [&item.commodity_code, &item.origin]);
         let others = [&self.size_type, &self.dispatch_country].into_iter().chain(&self.seals);
-        for (text, length) in goods_texts.chain(others.map(|text| (text, text.len()))) {
-            if length > TEXT_MAX {
+        for text in goods_texts.chain(others) {
+            if text.len() > TEXT_MAX {
                 return Err(InvalidId::new(
                     ID_KIND,
                     text,

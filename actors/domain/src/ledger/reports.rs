@@ -4,11 +4,15 @@
 //!
 //! This module requires cluster version 5.
 
+mod bill_joins;
+mod bill_masses;
+mod bills;
 mod calls;
 mod declarations;
 mod deliveries;
 mod ended;
 mod exits;
+mod goods_text;
 mod permits;
 mod releases;
 mod screening;
@@ -55,11 +59,13 @@ pub(super) struct Reconciliation {
     deliveries: deliveries::Deliveries,
     /// Included in snapshots from cluster version 6.
     pub(super) releases: releases::Releases,
+    /// Included in snapshots from cluster version 7.
+    pub(super) bills: bills::Bills,
     /// Empty between commands.
     pub(super) doubt_changes: Vector<(InspectionNo, DoubtChange)>,
 }
 
-canonical!(struct Reconciliation { accepted_blockers, discharged_calls, permits, withdrawals, deliveries } besides { releases, doubt_changes });
+canonical!(struct Reconciliation { accepted_blockers, discharged_calls, permits, withdrawals, deliveries } besides { releases, bills, doubt_changes });
 
 /// The caller and output buffer of the request being applied.
 pub(super) struct RequestContext<'a> {
@@ -88,6 +94,9 @@ impl Ledger {
             self.log_before(request, event);
         }
         let outcome = match body {
+            ExternalBody::Document(ref command) if self.is_about_bill_cargo(command) => {
+                self.apply_bill_cargo(request, command)
+            }
             ExternalBody::Announce(ref announcement)
             | ExternalBody::Document(DocumentCommand::Declare { ref announcement, .. })
                 if !is_exercise(&announcement.findings) =>
@@ -109,6 +118,11 @@ impl Ledger {
         if let (Outcome::Refused(_), Some((ledger_before, first_new_entry))) = (&outcome, savepoint) {
             *self = ledger_before;
             request.leaves.truncate(first_new_entry);
+        }
+        if let Outcome::Applied(applied) = &outcome
+            && let Some((no, _)) = applied.answer.announced()
+        {
+            self.join_bill_cargo(request, no);
         }
         outcome
     }
@@ -167,6 +181,7 @@ impl Ledger {
             selection_depends_on_goods: self.policy().is_some_and(|(_, policy)| policy.selection.is_some()),
             baseline: self.declared_load_baseline(case.no),
             compares_headings: self.compares_headings(),
+            reading: self.legacy_text_reading().unwrap_or_default(),
         }
     }
 

@@ -12,7 +12,8 @@ use crate::screening::policy::Policy;
 use crate::sensing::evidence::{DetectionCapability, Score, ThreatFamily};
 use crate::sensing::gas::{Gas, GasReading};
 
-pub use cargo::CarbonDioxideResult;
+pub(crate) use cargo::NamedSources;
+pub use cargo::{CarbonDioxideResult, words_explaining_carbon_dioxide};
 pub use declared::{add_gas_hazard_references, gas_hazards_in};
 
 /// The maximum number of measurements that officers can record per inspection.

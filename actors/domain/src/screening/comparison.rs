@@ -11,11 +11,13 @@
 
 mod baseline;
 mod goods;
+mod reading;
 
 use std::collections::BTreeSet;
 
 pub(crate) use self::baseline::Baseline;
 use self::goods::Strictness;
+pub(crate) use self::reading::TextReading;
 use crate::base::detail::{Detail, ToValue, Value};
 use crate::freight::consignments::merge_as_one_load;
 use crate::freight::declarations::{TARE_ALLOWANCE_G, declares_goods, lacks_cargo_info, revise_declarations};
@@ -97,6 +99,7 @@ pub(crate) struct VisitDocuments<'a> {
     pub(crate) baseline: Option<&'a Baseline>,
     /// `false` before cluster version 7: older versions compare headings only in the sensitive HS chapters.
     pub(crate) compares_headings: bool,
+    pub(crate) reading: TextReading,
 }
 
 impl VisitDocuments<'_> {
@@ -122,6 +125,7 @@ impl VisitDocuments<'_> {
                 &self.released_load(),
                 &old_load,
                 strictness,
+                self.reading,
                 detail!("declared-by-later-document"),
             ));
             if has_goods(&revised) != has_goods(self.declarations) && !new_load.empty && !old_load.empty {
@@ -135,7 +139,7 @@ impl VisitDocuments<'_> {
                     detail!("later-document-declares", goods = description),
                 ));
             } else if let Some((Difference::Goods, removed)) =
-                goods::worst_difference(&old_load, &new_load, Strictness::CodesOnly)
+                goods::worst_difference(&old_load, &new_load, Strictness::CodesOnly, self.reading)
             {
                 discrepancies.push(Discrepancy::declared(
                     Difference::Goods,
@@ -157,11 +161,13 @@ impl VisitDocuments<'_> {
                     self.first_version(old),
                     old,
                     Strictness::Strict,
+                    self.reading,
                     detail!("declared-by-amendment"),
                 )),
                 // Declaring other goods and then cancelling the first document counts as a replacement.
                 None if has_goods(&revised) && !has_goods(&self.declarations[..index.unwrap_or(0) as usize]) => {
-                    let changed = goods::worst_difference(&merge_as_one_load(&revised), old, Strictness::Loose);
+                    let changed =
+                        goods::worst_difference(&merge_as_one_load(&revised), old, Strictness::Loose, self.reading);
                     discrepancies.extend(changed.map(|(kind, description)| {
                         Discrepancy::declared(kind, detail!("cancellation-leaves", goods = description))
                     }));
@@ -208,6 +214,7 @@ impl VisitDocuments<'_> {
                         &released,
                         &known,
                         strictness,
+                        self.reading,
                         detail!("declared-by-sender", sender),
                     ),
                 }
@@ -297,8 +304,8 @@ impl VisitDocuments<'_> {
             discrepancies.extend(masses().filter_map(|mass| Discrepancy::from_masses(mass, stated?)));
             // Ignore dangerous goods in plans that call the container empty, because an empty tank may hold a residue.
             let laden = plans.iter().filter(|document| !document.empty);
-            let planned = BTreeSet::from_iter(laden.flat_map(|document| un_numbers(document)));
-            discrepancies.extend(planned.difference(&un_numbers(&load)).map(|number| {
+            let planned = BTreeSet::from_iter(laden.flat_map(|document| un_numbers(document, self.reading)));
+            discrepancies.extend(planned.difference(&un_numbers(&load, self.reading)).map(|number| {
                 let detail = detail!("plan-dangerous-goods", un_number = format!("{number:04}"));
                 Discrepancy::observed(Difference::DangerousGoods, detail)
             }));
@@ -323,7 +330,7 @@ impl VisitDocuments<'_> {
             discrepancies.extend(conflicting_masses.and_then(|(mass, stated)| Discrepancy::from_masses(mass, stated)));
         }
         discrepancies.extend(
-            goods::disagreements(declarations, self.compares_headings)
+            goods::disagreements(declarations, self.compares_headings, self.reading)
                 .map(|detail| Discrepancy::declared(Difference::Goods, detail)),
         );
         discrepancies
@@ -389,11 +396,12 @@ fn changes_since(
     released: &Manifest,
     previous: &Manifest,
     strictness: Strictness,
+    reading: TextReading,
     detail_prefix: Detail,
 ) -> Vec<Discrepancy> {
-    let mut discrepancies = load_changes(new, released, strictness, detail_prefix.clone());
+    let mut discrepancies = load_changes(new, released, strictness, reading, detail_prefix.clone());
     if released != previous {
-        let recent = load_changes(new, previous, strictness, detail_prefix).into_iter();
+        let recent = load_changes(new, previous, strictness, reading, detail_prefix).into_iter();
         discrepancies
             .extend(recent.filter(|discrepancy| matches!(discrepancy.kind, Difference::Goods | Difference::Empty)));
     }
@@ -401,17 +409,23 @@ fn changes_since(
 }
 
 /// Returns the differences between two versions of a declared load.
-fn load_changes(new: &Manifest, old: &Manifest, strictness: Strictness, detail_prefix: Detail) -> Vec<Discrepancy> {
+fn load_changes(
+    new: &Manifest,
+    old: &Manifest,
+    strictness: Strictness,
+    reading: TextReading,
+    detail_prefix: Detail,
+) -> Vec<Discrepancy> {
     let mut differences = Vec::new();
     if new.empty && !old.empty {
         differences.push((Difference::Empty, detail!("goods-now-empty")));
     } else if old.empty && !new.empty {
         differences.push((Difference::Empty, detail!("goods-in-empty")));
     } else {
-        differences.extend(goods::worst_difference(new, old, strictness));
+        differences.extend(goods::worst_difference(new, old, strictness, reading));
         let numbers = Vec::from_iter(
-            un_numbers(new)
-                .difference(&un_numbers(old))
+            un_numbers(new, reading)
+                .difference(&un_numbers(old, reading))
                 .map(|number| detail!("goods-un-number", un_number = number)),
         );
         if !numbers.is_empty() {
@@ -464,8 +478,13 @@ fn dedup_by_kind(mut discrepancies: Vec<Discrepancy>) -> Vec<Discrepancy> {
     discrepancies
 }
 
-fn un_numbers(manifest: &Manifest) -> BTreeSet<u16> {
-    manifest.goods.iter().filter_map(|item| item.dangerous_goods).collect()
+fn un_numbers(manifest: &Manifest, reading: TextReading) -> BTreeSet<u16> {
+    reading
+        .with_codes(manifest)
+        .goods
+        .iter()
+        .filter_map(|item| item.dangerous_goods)
+        .collect()
 }
 
 pub(crate) fn is_plan(document: &Manifest) -> bool {

@@ -53,9 +53,20 @@ impl Condition {
         self.0.min_version()
     }
 
-    /// Evaluates the condition on the current declaration of an inspection, in at most [`STEPS_MAX`] steps.
+    /// Evaluates the condition on the current declaration of an inspection, in at most [`STEPS_MAX`] steps. Unless it
+    /// matches, a second evaluation lets `contains` find words of a description that are broken over lines.
     pub fn evaluate(&self, inspection: &Inspection) -> Evaluation {
-        evaluate::evaluate(&self.0, inspection)
+        let literal = self.evaluate_literally(inspection);
+        let may_be_broken = literal != Evaluation::Match && !self.0.description_terms().is_empty();
+        match may_be_broken.then(|| evaluate::evaluate(&self.0, inspection, true)) {
+            Some(Evaluation::Match) => Evaluation::Match,
+            _ => literal,
+        }
+    }
+
+    /// Evaluates the condition without allowing for line breaks in descriptions.
+    pub(crate) fn evaluate_literally(&self, inspection: &Inspection) -> Evaluation {
+        evaluate::evaluate(&self.0, inspection, false)
     }
 }
 

@@ -160,6 +160,7 @@ impl RecordingSet {
             }
             let is_single_container = containers.len() == 1;
             for container in containers.drain(..) {
+                let container = container.with_goods_text_read();
                 let by_path = (is_single_container && container_number(file).is_none()).then(|| stem(file).to_owned());
                 for key in by_path.into_iter().chain([container.equipment.to_string()]) {
                     declared.entry(key).or_default().push(DeclaredContainer {

@@ -20,6 +20,7 @@ air-emitting = Waren können die Luft gefährlich machen: { $numbers }
 air-unassessed = Nachgewiesen, aber mangels Grenzwert nicht bewertet: { $gases }.
 air-tag-people = Verdacht auf Personen
 air-people = Verdacht auf Personen im Container: Die angemeldeten Waren erklären das Kohlendioxid nicht. Sofort prüfen.
+air-respiring-words = Nur die Beschreibung erklärt das Kohlendioxid: { $words }. Suchen Sie nach Personen, wenn die Waren abweichen.
 air-respiring = Die angemeldeten Waren geben Kohlendioxid ab; es sagt daher nichts über Personen aus.
 air-step-vent = Nicht betreten. Container lüften, dann erneut messen.
 air-step-rescue = Rettungsdienst rufen und Container lüften. Nicht ohne Atemschutzgerät betreten.

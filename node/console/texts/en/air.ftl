@@ -20,6 +20,7 @@ air-emitting = Goods can make the air hazardous: { $numbers }
 air-unassessed = Detected but not assessed, because no limit is set: { $gases }.
 air-tag-people = People may be inside
 air-people = People may be inside: the declared goods do not explain the carbon dioxide. Check at once.
+air-respiring-words = Only the description explains the carbon dioxide: { $words }. If the goods differ, search for people.
 air-respiring = The declared goods emit carbon dioxide, so it says nothing about people.
 air-step-vent = Do not enter. Vent the container, then measure again.
 air-step-rescue = Call the rescue service and vent the container. Do not enter without breathing apparatus.

@@ -237,10 +237,11 @@ fn unsealed_record(party: &Party) -> Option<Arc<Record>> {
 
 impl PersonalData {
     /// Replaces parties with commitments, stores their records on a quorum in one round trip, and redacts reasons.
-    /// Collectors and goods descriptions are screened first. All external commands pass through this method.
+    /// Goods descriptions are read, and collectors screened, first. All external commands pass through this method.
     /// The descriptions are checked for vague terms only from cluster version 4, which `Rule::VisitsAreTracked` tests
     /// for.
     pub(crate) async fn seal(&self, commands: &mut [&mut ExternalCommand], time_limit: Duration) -> SealedBatch<'_> {
+        self.read_goods_text(commands);
         if self
             .0
             .consensus
@@ -250,6 +251,11 @@ impl PersonalData {
                 crate::vague_goods::add_findings(&self.0.vague_goods, &mut command.body);
             }
         }
+        self.0.consensus.with_ledger(|ledger| {
+            for command in commands.iter_mut() {
+                ledger.discard_impossible_mass(&mut command.body);
+            }
+        });
         let (deadline, mut stop_warnings) = (Instant::now() + time_limit, BTreeMap::new());
         for (index, command) in commands.iter_mut().enumerate() {
             if let Some((no, reason)) = stop_reason_mut(&mut command.body)
@@ -301,6 +307,16 @@ impl PersonalData {
             sealed.failure = Some((status, affected));
         }
         sealed
+    }
+
+    /// Reads descriptions against a view of the ledger, so that long texts do not block the state machine.
+    fn read_goods_text(&self, commands: &mut [&mut ExternalCommand]) {
+        let view = std::cell::LazyCell::new(|| self.0.consensus.view());
+        for command in commands {
+            if command.body.has_goods_text_to_read() {
+                view.ledger.read_goods_text(&mut command.body, rand::random);
+            }
+        }
     }
 
     async fn seal_parts(&self, mut parts: Vec<SensitivePart<'_>>, sealed: &mut SealedBatch<'_>) -> Result<(), Status> {

@@ -1,11 +1,15 @@
 //! The document service: applies submitted files and serves their stored originals.
 
 mod apply;
+mod bills;
+mod columns;
 mod gas_remarks;
 mod interchange;
 mod list;
+pub(super) mod offline;
 mod omitted;
 mod preview;
+mod quotes;
 mod read;
 mod redact;
 mod refusals;
@@ -33,6 +37,7 @@ use tokio::time::{Instant, timeout_at};
 use tonic::{Request, Response, Status};
 
 use self::apply::ApplyAttempt;
+pub(super) use self::columns::remember_columns;
 use self::refusals::Refusals;
 use super::{Core, GrpcServices, LedgerRead, RpcContext};
 use crate::personal::{Lookup, read_error_to_write_error};
@@ -133,6 +138,15 @@ impl DocumentService for GrpcServices {
         }))
     }
 
+    async fn quote_documents(
+        &self,
+        request: Request<pb::QuoteDocumentsRequest>,
+    ) -> Result<Response<pb::QuoteDocumentsResponse>, Status> {
+        let rpc = RpcContext::from_request(&self.core, &request);
+        let no = InspectionNo(request.get_ref().inspection);
+        quotes::quote_originals(self, &rpc, no).await.map(Response::new)
+    }
+
     async fn list_documents(
         &self,
         request: Request<pb::ListDocumentsRequest>,
@@ -195,6 +209,7 @@ fn port_context(core: &Core) -> read::PortContext<'_> {
         now: core.port_time.now(),
         time_zone: jiff::tz::TimeZone::get(&core.config.time_zone).unwrap_or(jiff::tz::TimeZone::UTC),
         cluster_version: core.consensus.with_ledger(Ledger::version),
+        locale: core.list_locale(),
     }
 }
 
@@ -219,6 +234,7 @@ async fn read_and_apply(
     };
     block_in_place(|| core.add_gas_hazards_to_document(&mut document));
     Box::pin(routine_text::screen(core, lists, &mut document)).await?;
+    block_in_place(|| routine_text::add_contact_names(&mut document));
     let names = block_in_place(|| Record::document_names(&original, document.names.iter().map(String::as_str)));
     let begin_applied = core.write(begin, rpc).await?;
     let ledger_read = core.read_ledger(pb::Consistency::Lease.into(), rpc).await;

@@ -181,6 +181,16 @@ fn fertiliser_explains_its_own_alarm_and_other_goods_do_not() {
 }
 
 #[test]
+fn tiles_explain_their_alarm_with_the_code_in_the_description() {
+    let (mut tiles, load) = (manifest_with("", 22.0), [Source::load(0.5, POTASSIUM)]);
+    tiles.goods[0].description = "GLAZED PORCELAIN TILES HS CODE 69072100".into();
+    assert_eq!(count_held(BASE_SITE, &load, &tiles, 3), 3);
+    let mut tiles = tiles.into();
+    portcullis_domain::goods_text::apply(&mut tiles, &mut Vec::new(), || [0; 16]);
+    assert_eq!(count_held(BASE_SITE, &load, &tiles, 3), 0);
+}
+
+#[test]
 fn goods_explain_an_alarm_only_if_intensity_extent_and_energy_fit() {
     let load = Source::load(1.5, POTASSIUM);
     let one_side = Source {

@@ -14,6 +14,7 @@ mod details;
 mod documents;
 mod exits;
 mod gate;
+mod goods_text;
 mod lanes;
 pub(super) mod nearby_alarms;
 mod parties;

@@ -160,6 +160,7 @@ impl Ledger {
             selection_depends_on_goods: true,
             baseline: visit.baseline.as_ref(),
             compares_headings: self.compares_headings(),
+            reading: self.legacy_text_reading().unwrap_or_default(),
             ..VisitDocuments::default()
         };
         let same_kind = || {
@@ -222,7 +223,8 @@ impl Ledger {
 
     pub(super) fn matching_rules(&self, case: &Inspection) -> Vec<RuleNo> {
         let active = self.rules().filter(|(_, rule)| rule.is_active(self.now));
-        let matching = active.filter(|(_, rule)| rule.spec.condition.evaluate(case) == Evaluation::Match);
+        let matching =
+            active.filter(|(_, rule)| self.evaluate_condition(&rule.spec.condition, case) == Evaluation::Match);
         matching.map(|(no, _)| no).collect()
     }
 

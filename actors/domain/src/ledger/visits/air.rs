@@ -19,7 +19,10 @@ impl Ledger {
     /// That event is logged before the measurement.
     pub(super) fn air_referral(&self, no: InspectionNo, check: &AirCheck) -> Result<Option<Event>, Refusal> {
         let case = self.require_inspection(no)?;
-        if case.stage == Stage::Seized || !CarbonDioxideResult::assess(&check.gases, &case.manifest).suggests_people() {
+        let result = self
+            .legacy_carbon_dioxide(&check.gases, &case.manifest)
+            .unwrap_or_else(|| CarbonDioxideResult::assess(&check.gases, &case.manifest));
+        if case.stage == Stage::Seized || !result.suggests_people() {
             return Ok(None);
         }
         let reason = "unexplained carbon dioxide: people may be inside".to_owned();

@@ -3,8 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use super::cargo::words;
 use crate::base::text::Text;
+use crate::freight::goods_text::GoodsText;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::manifest::{Manifest, PartyRole, Personal};
 use crate::freight::routing::REFERENCES_MAX;
@@ -86,18 +86,21 @@ const CJK_TERMS: [&str; 5] = ["熏蒸", "燻蒸", "薰蒸", "くん蒸", "훈증
 const CJK_NEGATIONS_BEFORE: [&str; 7] = ["免", "未", "非", "无需", "無需", "未经", "미"];
 const CJK_NEGATIONS_AFTER: [&str; 3] = ["不要", "なし", "無し"];
 
+fn words(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|letter: char| !letter.is_alphanumeric())
+        .filter(|word| !word.is_empty())
+}
+
 fn is_gas_hazard(number: u16) -> bool {
     number == FUMIGATED_UNIT || GAS_EMITTING_UN_NUMBERS.iter().any(|group| group.contains(&number))
 }
 
 /// The UN numbers of the gas hazards that a text mentions. Any mention of fumigation yields UN 3359.
+///
+/// The whole text is searched for fumigation, because fumigated packing is as dangerous as fumigated goods.
 pub fn gas_hazards_in(text: &str) -> BTreeSet<u16> {
     let text = text.to_lowercase().replace('₂', "2").replace('₃', "3");
     let tokens = Vec::from_iter(words(&text));
-    let un_numbers = (0..tokens.len()).filter_map(|index| match tokens[index..] {
-        ["un", "no" | "nr" | "number", number, ..] | ["un" | "unno" | "undg", number, ..] => number.parse().ok(),
-        _ => tokens[index].strip_prefix("un")?.parse().ok(),
-    });
     let is_treated = tokens
         .iter()
         .any(|word| TREATMENT_STEMS.iter().any(|stem| word.starts_with(stem)));
@@ -108,7 +111,10 @@ pub fn gas_hazards_in(text: &str) -> BTreeSet<u16> {
         .split([',', ';', '.', '/', '(', '\n'])
         .flat_map(|part| part.split(" - "));
     let is_fumigated = has_cjk_term(&text) || clauses.any(|clause| mentions_fumigation(clause, &fumigant_names));
-    un_numbers
+    GoodsText::read(&text)
+        .un_numbers()
+        .iter()
+        .copied()
         .filter(|number| is_gas_hazard(*number))
         .chain(is_fumigated.then_some(FUMIGATED_UNIT))
         .collect()

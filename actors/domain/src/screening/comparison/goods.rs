@@ -3,14 +3,16 @@
 //! Commodity codes follow the Harmonised System (HS): the first two digits are the *chapter*, and the first four the
 //! *heading*.
 
+use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
+use super::TextReading;
 use crate::base::codec::to_bytes;
 use crate::base::detail::legacy;
 use crate::base::detail::{Detail, Value};
 use crate::base::finding::DETAIL_MAX;
 use crate::base::id::Digest;
-use crate::freight::declarations::{declares_goods, description_words};
+use crate::freight::declarations::declares_goods;
 use crate::freight::document::DocumentKind;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::manifest::{GoodsItem, Manifest};
@@ -40,9 +42,12 @@ pub(super) fn worst_difference(
     new: &Manifest,
     known: &Manifest,
     strictness: Strictness,
+    reading: TextReading,
 ) -> Option<(Difference, Detail)> {
+    let (new, known) = (&*reading.with_codes(new), &*reading.with_codes(known));
     let codes = BTreeSet::from_iter(codes(known));
-    let vocabulary = BTreeSet::from_iter(known.goods.iter().flat_map(description_words));
+    let known_words = reading.known_words(known);
+    let vocabulary = &known_words.all;
     let matches_known_code = |code: &str, digits: usize| {
         let has_same_prefix = |other: &&str| code.bytes().zip(other.bytes()).take(digits).all(|(a, b)| a == b);
         codes.iter().any(has_same_prefix)
@@ -60,7 +65,10 @@ pub(super) fn worst_difference(
             };
             return (!matches_known_code(code, usize::MAX)).then_some(kind);
         }
-        let (shared, unknown): (Vec<_>, Vec<_>) = description_words(item).partition(|word| vocabulary.contains(word));
+        let (shared, unknown): (Vec<_>, Vec<_>) = reading
+            .words_like(item, &known_words)
+            .into_iter()
+            .partition(|word| vocabulary.contains(word));
         let mut is_typo = |word: &String| {
             word.bytes().all(|byte| byte.is_ascii_digit())
                 || (typo_budget.next().is_some() && vocabulary.iter().any(|known| is_misspelling_of(word, known)))
@@ -70,7 +78,7 @@ pub(super) fn worst_difference(
             _ if vocabulary.is_empty() || (shared.is_empty() && unknown.is_empty()) => {
                 (strictness == Strictness::Loose && !code.is_empty()).then_some(Difference::Goods)
             }
-            _ if unknown.is_empty() => None,
+            _ if unknown.is_empty() => known_words.lacks_number_in(item).then_some(Difference::Correction),
             Strictness::Loose
                 if vocabulary.iter().all(|word| shared.contains(word))
                     || shared.iter().any(|word| word.len() >= MIN_SIGNIFICANT_WORD_LEN) =>
@@ -138,14 +146,20 @@ fn is_misspelling_of(word: &str, known: &str) -> bool {
 ///
 /// Carriers often give a code only for the main goods, so one shared class counts as agreement. Goods without a code
 /// match anything, and a bare chapter matches all its headings.
-pub(super) fn disagreements(documents: &[PackedManifest], by_heading: bool) -> impl Iterator<Item = Detail> {
-    documents.iter().filter_map(move |document| {
+pub(super) fn disagreements(
+    documents: &[PackedManifest],
+    by_heading: bool,
+    reading: TextReading,
+) -> impl Iterator<Item = Detail> {
+    let classes = vec![OnceCell::new(); documents.len()];
+    documents.iter().enumerate().filter_map(move |(index, document)| {
         let is_declaration = match DocumentKind::of(document) {
             DocumentKind::Declaration => true,
             DocumentKind::CargoManifest if document.routing.is_outbound() => false,
             _ => return None,
         };
-        let covers_same_cargo = |other: &&PackedManifest| {
+        let covers_same_cargo = |other: &usize| {
+            let other = &documents[*other];
             let (left, right) = (&document.routing, &other.routing);
             DocumentKind::of(other) == DocumentKind::CargoManifest
                 && match is_declaration {
@@ -153,10 +167,16 @@ pub(super) fn disagreements(documents: &[PackedManifest], by_heading: bool) -> i
                     false => right.inbound.is_some(),
                 }
         };
-        let (carrier_classes, stated_classes) = (
-            hs_classes(documents.iter().filter(covers_same_cargo), by_heading)?,
-            hs_classes([document].into_iter(), by_heading)?,
-        );
+        let classes_of = |indices: Vec<usize>| {
+            let mut all = BTreeSet::new();
+            for at in indices {
+                let own = classes[at].get_or_init(|| hs_classes(&documents[at], by_heading, reading));
+                all.extend(own.as_ref()?.iter().map(String::as_str));
+            }
+            Some(all).filter(|all| !all.is_empty())
+        };
+        let carrier_classes = classes_of((0..documents.len()).filter(covers_same_cargo).collect())?;
+        let stated_classes = classes_of(vec![index])?;
         let is_stated = |class: &&str| {
             stated_classes
                 .iter()
@@ -181,25 +201,29 @@ pub(super) fn disagreements(documents: &[PackedManifest], by_heading: bool) -> i
 }
 
 /// Returns the goods' HS headings or, without `by_heading`, their chapters unless those are sensitive. Returns `None`
-/// if there are no goods or any item lacks a code.
-fn hs_classes<'a>(documents: impl Iterator<Item = &'a PackedManifest>, by_heading: bool) -> Option<BTreeSet<&'a str>> {
-    let class = |item: &'a GoodsItem| {
+/// if any item lacks a code.
+fn hs_classes(document: &Manifest, by_heading: bool, reading: TextReading) -> Option<BTreeSet<String>> {
+    let class = |item: &GoodsItem| {
         let code = item.commodity_code.as_str();
         let chapter = code.get(..2)?;
         Some(
             code.get(..4)
                 // No heading ends in 00; such a code is a chapter padded with zeros.
                 .filter(|heading| (by_heading && !heading.ends_with("00")) || SENSITIVE_CHAPTERS.contains(&chapter))
-                .unwrap_or(chapter),
+                .unwrap_or(chapter)
+                .to_owned(),
         )
     };
-    let goods = documents
-        .filter(|document| declares_goods(document))
-        .flat_map(|document| &document.goods);
-    // Skip items that only carry an additional UN number.
-    let described_goods = goods.filter(|item| !item.commodity_code.is_empty() || !item.description.is_empty());
-    described_goods
+    if !declares_goods(document) {
+        return Some(BTreeSet::new());
+    }
+    // Skip items that only carry an additional UN number or stock phrases.
+    let is_goods = |item: &&GoodsItem| !item.commodity_code.is_empty() || reading.names_goods(item);
+    reading
+        .with_codes(document)
+        .goods
+        .iter()
+        .filter(is_goods)
         .map(class)
-        .collect::<Option<BTreeSet<_>>>()
-        .filter(|all| !all.is_empty())
+        .collect()
 }

@@ -13,12 +13,14 @@ use super::field::Field;
 use crate::base::finding::FindingCode;
 use crate::freight::document::DocumentKind;
 use crate::freight::equipment::Iso6346;
+use crate::freight::goods_text::GoodsText;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::manifest::{GoodsItem, Manifest};
 use crate::freight::routing::{BillNo, Routing, search_key};
 use crate::screening::inspection::Inspection;
 
 /// The step budget of one evaluation. Each node, each 32 bytes of text and each seal comparison costs one step.
+/// Finding the goods' words costs one step for each byte of the description.
 pub const STEPS_MAX: usize = 1_000_000;
 const BYTES_PER_STEP: usize = 32;
 
@@ -61,7 +63,7 @@ impl fmt::Display for Unknown {
 }
 
 /// Evaluates an expression that has passed the checks of a condition.
-pub(super) fn evaluate(expr: &Expr, inspection: &Inspection) -> Evaluation {
+pub(super) fn evaluate(expr: &Expr, inspection: &Inspection, joins_lines: bool) -> Evaluation {
     let manifests = manifest_variants(inspection);
     let mut evaluator = Evaluator {
         inspection,
@@ -70,6 +72,7 @@ pub(super) fn evaluate(expr: &Expr, inspection: &Inspection) -> Evaluation {
         findings: inspection.findings.iter().map(|finding| finding.code).collect(),
         routing: inspection.routing(),
         steps_left: STEPS_MAX,
+        joins_lines,
     };
     let mut result = evaluator.test(expr, None);
     let route_variants = routing_variants(inspection, &evaluator.routing)
@@ -143,6 +146,32 @@ fn manifest_variants(inspection: &Inspection) -> Vec<Manifest> {
         .collect()
 }
 
+/// Returns whether `text` contains `term`, or whole words that differ from it only in spaces and a plural ending.
+/// Readers turn line breaks into spaces.
+fn contains_across_lines(text: &str, term: &str) -> bool {
+    let (mut joined, mut boundaries) = (String::new(), vec![0]);
+    for part in text.split_inclusive(|c: char| c.is_ascii() && !c.is_ascii_alphabetic()) {
+        boundaries.push(
+            joined.len()
+                + part
+                    .trim_end_matches(|c: char| c.is_ascii() && !c.is_ascii_alphabetic())
+                    .len(),
+        );
+        joined.push_str(part.trim_ascii_end());
+        boundaries.push(joined.len());
+    }
+    let (letters, is_boundary) = (String::from_iter(term.split_ascii_whitespace()), |at| {
+        boundaries.binary_search(&at).is_ok()
+    });
+    text.contains(term)
+        || joined.match_indices(&letters).any(|(start, _)| {
+            let end = start + letters.len();
+            end > start
+                && is_boundary(start)
+                && (is_boundary(end) || (joined[end..].starts_with(['s', 'S']) && is_boundary(end + 1)))
+        })
+}
+
 /// The type check ensures that only values of the same variant are compared.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Value<'a> {
@@ -159,6 +188,8 @@ struct Evaluator<'a> {
     findings: BTreeSet<FindingCode>,
     routing: Routing,
     steps_left: usize,
+    /// Whether `contains` allows for line breaks in a description.
+    joins_lines: bool,
 }
 
 impl<'a> Evaluator<'a> {
@@ -195,6 +226,12 @@ impl<'a> Evaluator<'a> {
             Expr::Unary(op, operand) => {
                 let operand = self.value(operand, item)?;
                 self.unary(*op, operand)?
+            }
+            Expr::Binary(BinaryOp::Contains, left, right) if self.joins_lines && left.is_description() => {
+                let operands = (self.value(left, item)?, self.value(right, item)?);
+                Value::Bool(
+                    matches!(operands, (Value::String(text), Value::String(term)) if contains_across_lines(&text, &term)),
+                )
             }
             Expr::Binary(op, left, right) => binary(*op, self.value(left, item)?, self.value(right, item)?)?,
             Expr::InInts(operand, list) => {
@@ -321,6 +358,11 @@ impl<'a> Evaluator<'a> {
             Field::DischargePort => owned_text(search_key(&self.routing.discharge_port)),
             Field::HsCode => self.normalised_code(item.map(|item| &*item.commodity_code), char::is_ascii_digit)?,
             Field::Description => item.and_then(|item| text(&item.description)),
+            Field::Words => {
+                let description = item.map_or("", |item| item.description.as_str());
+                self.spend_steps(description.len())?;
+                owned_text(Vec::from_iter(GoodsText::read(description).words()).join(" "))
+            }
             Field::Origin => self.normalised_code(item.map(|item| &*item.origin), char::is_ascii_alphabetic)?,
             Field::ItemGrossKg => kg(item.and_then(|item| item.gross_mass_g)),
             Field::ItemNetKg => kg(item.and_then(|item| item.net_mass_g)),

@@ -171,6 +171,7 @@ impl Expr {
     /// Returns the lowest cluster version that supports this expression.
     pub(super) fn min_version(&self) -> Version {
         let required = match self {
+            Self::Field(Field::Words) | Self::Has(Field::Words) => Some(Version::V7),
             Self::Field(field) | Self::Has(field) => field.is_routing_field().then_some(Version::V4),
             Self::Finding(code) => Some(code.min_version()),
             Self::Unary(UnaryOp::InBills, _) => Some(Version::V4),
@@ -183,6 +184,27 @@ impl Expr {
             Self::Bool(_) | Self::Int(_) | Self::String(_) | Self::GoodsCount | Self::SealCount => None,
         };
         required.unwrap_or(Version::V1)
+    }
+
+    /// Returns the strings that this expression compares with a goods description.
+    pub(crate) fn description_terms(&self) -> Vec<&str> {
+        match self {
+            Self::Binary(_, left, right) => match (&**left, &**right) {
+                (text, Self::String(term)) | (Self::String(term), text) if text.is_description() => vec![term],
+                _ => [left.description_terms(), right.description_terms()].concat(),
+            },
+            Self::InStrings(text, terms) if text.is_description() => terms.iter().map(String::as_str).collect(),
+            Self::Unary(_, operand) | Self::Goods(_, operand) => operand.description_terms(),
+            Self::And(operands) | Self::Or(operands) => operands.iter().flat_map(Self::description_terms).collect(),
+            _ => Vec::new(),
+        }
+    }
+
+    pub(super) fn is_description(&self) -> bool {
+        match self {
+            Self::Unary(UnaryOp::LowerAscii, operand) => operand.is_description(),
+            other => matches!(other, Self::Field(Field::Description | Field::Words)),
+        }
     }
 
     /// Checks this subtree, whose root is at level `depth`, and returns its type.

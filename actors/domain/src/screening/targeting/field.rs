@@ -63,6 +63,7 @@ fields! {
     38 Value "item.value" Int "Invoice amount in whole units of its currency, not converted.",
     39 Currency "item.currency" String "ISO 4217 currency code of the invoice amount, in capitals.",
     40 UnNumber "item.un_number" Int "UN number of dangerous goods.",
+    41 Words "item.words" String "The words of the description that name goods, in lower case and without accents, stock phrases or negated words.",
 }
 
 impl Field {

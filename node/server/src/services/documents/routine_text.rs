@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use portcullis_domain::command::DocumentCommand;
+use portcullis_domain::goods_text::GoodsText;
 use portcullis_domain::manifest::{PARTIES_MAX, Party, PartyDetails, PartyRole, Personal, TEXT_MAX};
 use portcullis_domain::version::Rule;
 use portcullis_edifact::ScreeningText;
@@ -62,6 +63,21 @@ pub(super) async fn screen(core: &Core, lists: &WatchListIndexes, document: &mut
         .names
         .extend(all.map(|text| PartyDetails::parse(&text.value).name.to_owned()));
     Ok(())
+}
+
+/// Adds the contacts in goods descriptions to the document's names, so that an erasure finds the original.
+pub(super) fn add_contact_names(document: &mut Document) {
+    let items = document.messages.iter().flat_map(|message| &message.items);
+    let goods = items.flat_map(|item| match &item.command {
+        Some(DocumentCommand::Declare { announcement, .. }) => announcement.manifest.goods.as_slice(),
+        Some(DocumentCommand::Report(command)) => command.report.content.goods.as_slice(),
+        _ => &[],
+    });
+    for description in BTreeSet::from_iter(goods.map(|item| &item.description)) {
+        document
+            .names
+            .extend(GoodsText::read(description).contacts().map(str::to_owned));
+    }
 }
 
 /// The routine text of one document that is stored as parties.

@@ -1,0 +1,274 @@
+//! Tests the decisions that depend on goods descriptions: comparison, targeting rules and the warning of people.
+
+use macro_rules_attribute::apply;
+use portcullis_domain::air::{AirCheck, words_explaining_carbon_dioxide};
+use portcullis_domain::command::{DocumentCommand, ExternalBody, Revision, TargetingCommand, VisitCommand};
+use portcullis_domain::evidence::Score;
+use portcullis_domain::gas::GasReading;
+use portcullis_domain::inspection::Stage;
+use portcullis_domain::manifest::Manifest;
+use portcullis_domain::selection::Channel;
+use portcullis_domain::targeting::{BinaryOp, Condition, Expr, Field, Quantifier, RuleSpec};
+use portcullis_domain::version::{Rule, Version};
+use portcullis_driver::from_v6;
+use proptest::prelude::*;
+use proptest::sample::{Index, select, subsequence};
+
+use crate::documents::{announcement, goods_document};
+use crate::goods_text::seeded;
+use crate::selection::port::{NOTE, Port};
+
+const CONTAINER: &str = "MSKU1234565";
+const CUSCAR: &str = "edifact/cuscar/d95b";
+const DECLARATION: &str = "wco-dm/3.6";
+
+fn document(format: &str, code: &str, text: &str) -> Manifest {
+    let mut manifest = goods_document(format, &format[..3], code, 12, "BR");
+    manifest.goods[0].description = text.into();
+    manifest
+}
+
+/// Sends a document as a node does, and returns whether the container is then released.
+fn submit(port: &mut Port, manifest: Manifest) -> bool {
+    let (announcement, revision) = (announcement(manifest), Revision::Replacement);
+    let mut body = ExternalBody::Document(DocumentCommand::Declare { announcement, revision });
+    port.ledger.read_goods_text(&mut body, || [1; 16]);
+    port.external("tos", body).unwrap();
+    if port.stage(CONTAINER) == Stage::Announced {
+        port.profile_and_select(CONTAINER);
+    }
+    port.stage(CONTAINER) == Stage::Released
+}
+
+fn submit_text(port: &mut Port, text: &str) -> bool {
+    submit(port, document(CUSCAR, "", text))
+}
+
+fn is_held_for_carbon_dioxide(port: &mut Port) -> bool {
+    let gases = vec![GasReading {
+        gas: "carbon_dioxide".parse().unwrap(),
+        concentration: Score::from_f64(4_000.0).ok(),
+        detection_limit: Score::from_f64(50.0).unwrap(),
+        over_range: false,
+    }];
+    let check = AirCheck {
+        gases,
+        vented: false,
+        measured_at: None,
+    }
+    .into();
+    let inspection = port.case(CONTAINER).no;
+    port.external(
+        "ana",
+        ExternalBody::Visit(VisitCommand::RecordAir { inspection, check }),
+    )
+    .unwrap();
+    port.stage(CONTAINER) == Stage::Held
+}
+
+fn add_rule(port: &mut Port, field: Field, term: &str) {
+    let test = Expr::Binary(
+        BinaryOp::Contains,
+        Expr::Field(field).into(),
+        Expr::String(term.to_owned()).into(),
+    );
+    let spec = RuleSpec {
+        name: format!("has-{term}").parse().unwrap(),
+        source: format!("goods.exists(item, {}.contains('{term}'))", field.name()),
+        condition: Condition::new(Expr::Goods(Quantifier::Exists, test.into())).unwrap(),
+        action: Channel::Scan,
+        sensors: Vec::new(),
+        review_unknown: false,
+        owner: "analyst".parse().unwrap(),
+        from: None,
+        until: None,
+        note: NOTE,
+    };
+    port.targeting("analyst", TargetingCommand::AddRule(spec.into()))
+        .unwrap();
+}
+
+fn reads_text(version: Version) -> bool {
+    version >= Rule::GoodsTextIsRead.since()
+}
+
+#[apply(from_v6!)]
+fn a_packing_clause_or_qualifier_does_not_silence_the_warning_of_people(version: Version) {
+    for text in [
+        "VACUUM FLASK THIS SHIPMENT CONTAINS NO WOOD PACKING MATERIAL",
+        "STAINLESS STEEL COFFEE MUG",
+        "VACUUM FLASK HS CODE 961700, WOOD PALLETS HS CODE 441520",
+    ] {
+        let mut port = Port::without_budget(version);
+        assert!(submit_text(&mut port, text));
+        assert_eq!(is_held_for_carbon_dioxide(&mut port), reads_text(version), "{text}");
+        port.assert_consistent();
+    }
+}
+
+#[test]
+fn only_the_goods_themselves_explain_carbon_dioxide() {
+    let words = |code, text| Vec::from_iter(words_explaining_carbon_dioxide(&document(CUSCAR, code, text))).join(", ");
+    for (text, expected) in [
+        ("300 BAGS OF BRAZILIAN GREEN COFFEE", "brazilian green coffee"),
+        ("NO WOOD PACKING MATERIAL FRESH BANANAS SUNNY", "fresh bananas"),
+        ("TOYS, YELLOW ONIONS IN BAGS", "yellow onions"),
+        ("VACCINES PACKED WITH DRY ICE", "dry ice"),
+        ("SACS DE CAFÉ VERT", "cafe vert"),
+        ("موز طازج", "موز طازج"),
+    ] {
+        assert_eq!(words("", text), expected);
+    }
+    assert_eq!(words("080390", "BANANAS"), "");
+    let others = "T-SHIRTS ORANGE|MUG, COFFEE|SOFA COLOUR: RED WINE|CHAIRS OF PINE WOOD|PUMPS IN PLYWOOD CASES|RICE COOKER|\
+        BOXES FOR BANANAS|COFFEE 12 OZ MUG|FRUIT AND VEGETABLE PEELER|ARTIFICIAL FLOWERS|TOYS, NO MEAT, FRUITS OR SEEDS|\
+        DRY ICE MACHINE|TOYS WITHOUT DRY ICE|TASSE À CAFÉ|WOOD FREE PAPER|PUMPS, PACKING: PLYWOOD|NON-WOOD PACKING|\
+        PUMPS. PALLETS MADE OF TIMBER|CHAIRS, MATERIAL: PLYWOOD|COFFEE, TEA AND WATER MUGS|20 WOOD PALLETS|WINE SET 4 PCS";
+    let explaining = Vec::from_iter(others.split('|').filter(|text| !words("", text).is_empty()));
+    assert!(explaining.is_empty(), "{explaining:?}");
+}
+
+#[apply(from_v6!)]
+fn a_manifest_of_cigarettes_contradicts_a_declaration_of_napkins(version: Version) {
+    let documents = [
+        document(CUSCAR, "", "CIGARETTES HS CODE 240220"),
+        document(DECLARATION, "48183000", "NAPKINS"),
+    ];
+    for first in [0, 1] {
+        let mut port = Port::without_budget(version);
+        assert!(submit(&mut port, documents[first].clone()));
+        assert_eq!(submit(&mut port, documents[1 - first].clone()), !reads_text(version));
+        port.assert_consistent();
+    }
+}
+
+#[apply(from_v6!)]
+fn a_changed_code_in_the_text_is_no_typing_error(version: Version) {
+    for amended in ["CHEMICALS HS CODE 284440 UN 3077", "CHEMICALS HS CODE 283329 UN 2915"] {
+        let mut port = Port::without_budget(version);
+        assert!(submit_text(&mut port, "CHEMICALS HS CODE 283329 UN 3077"));
+        assert_eq!(submit_text(&mut port, amended), !reads_text(version), "{amended}");
+        port.assert_consistent();
+    }
+}
+
+#[test]
+fn an_amendment_cannot_hide_other_goods_among_stock_phrases() {
+    for (first, amended) in [
+        ("TOYS", "TOYS NO WOOD PACKING RIFLES"),
+        ("TOYS", "TOYS AK47"),
+        ("TOYS, NO BATTERIES", "TOYS, BATTERIES"),
+        ("CIGARETTES", "FREIGHT PREPAID"),
+        ("20 PALLETS", "20 PALLETS CIGARETTES"),
+    ] {
+        let mut port = Port::without_budget(Version::NEWEST);
+        assert!(submit_text(&mut port, first));
+        assert!(!submit_text(&mut port, amended), "{amended}");
+    }
+}
+
+#[apply(from_v6!)]
+fn nothing_hides_goods_from_a_rule_on_the_description(version: Version) {
+    for (text, is_released) in [
+        ("TOYS NO RIFLES", false),
+        ("TOYS ATTN: RIFLES", false),
+        ("TOYS RIF LES", !reads_text(version)),
+        ("TARIF LESSONS ATTN: IVO TOLVANE", true),
+    ] {
+        let mut port = Port::without_budget(version);
+        add_rule(&mut port, Field::Description, "RIFLE");
+        assert_eq!(submit_text(&mut port, text), is_released, "{text}");
+    }
+}
+
+#[apply(from_v6!)]
+fn a_description_of_2000_characters_is_ordinary(version: Version) {
+    let mut port = Port::without_budget(version);
+    assert_eq!(submit_text(&mut port, &"TOYS ".repeat(400)), reads_text(version));
+    let stored = port.case(CONTAINER).manifest.goods[0].description.len();
+    assert_eq!(stored, if reads_text(version) { 2_000 } else { 512 });
+}
+
+#[test]
+fn a_document_from_before_the_upgrade_can_be_resent_and_is_still_compared() {
+    let text = "PAINT HS CODE 320810 UN 1263 TEL 0105550100";
+    let upgraded = || {
+        let mut port = Port::without_budget(Version::V6);
+        assert!(submit_text(&mut port, text));
+        port.external("admin", ExternalBody::FinishUpgrade { version: Version::V7 })
+            .unwrap();
+        port
+    };
+    let mut port = upgraded();
+    let before = port.case(CONTAINER);
+    assert!(submit_text(&mut port, text));
+    assert_eq!(port.case(CONTAINER), before);
+    assert!(submit_text(&mut port, &format!("{text} FREIGHT PREPAID")));
+    assert!(!submit(&mut upgraded(), document(DECLARATION, "48183000", "NAPKINS")));
+}
+
+const GOODS: &[(&str, &str)] = &[
+    ("CIGARETTES", "240220"),
+    ("PAPER NAPKINS", "48183000"),
+    ("FRESH BANANAS", "080390"),
+    ("COFFEE MUG", "691200"),
+    ("PINE WOOD", "440711"),
+    ("RIFLES", "930330"),
+];
+const STOCK_PHRASES: &[&str] = &[
+    "FREIGHT PREPAID",
+    "SHIPPER'S LOAD, STOW & COUNT",
+    "SAID TO CONTAIN 120 CARTONS",
+    "THIS SHIPMENT CONTAINS NO WOOD PACKING MATERIAL",
+    "ON WOODEN PALLETS",
+    "INVOICE NO. 2402/17",
+    "FRET PRÉPAYÉ",
+    "SIN EMBALAJE DE MADERA",
+    "KEINE HOLZVERPACKUNG",
+];
+
+/// Returns the same goods twice, as a code and a description: first plainly, then as a carrier might write them.
+fn spellings() -> impl Strategy<Value = [(&'static str, String); 2]> {
+    let label = select(&["HS CODE ", "H.S.CODE:", "HTS# ", "NCM "][..]);
+    let choices = (
+        select(GOODS),
+        any::<bool>(),
+        prop::option::of(label),
+        subsequence(STOCK_PHRASES, 0..4),
+        any::<[Index; 2]>(),
+    );
+    choices.prop_map(|((name, code), has_code, label, mut parts, [position, line_end])| {
+        let (code, label) = if has_code { (code, label) } else { ("", None) };
+        let goods = label.map_or(name.to_owned(), |label| format!("{name} {label}{code}"));
+        parts.insert(position.index(parts.len() + 1), &goods);
+        let mut text = Vec::from_iter(parts.join(" ").chars());
+        text.insert(line_end.index(text.len()), '\n');
+        [
+            (code, name.to_owned()),
+            (if label.is_some() { "" } else { code }, String::from_iter(text)),
+        ]
+    })
+}
+
+proptest! {
+    #![proptest_config(seeded())]
+
+    #[test]
+    fn stock_phrases_line_breaks_and_the_place_of_a_code_change_no_decision(
+        first in spellings(),
+        second in spellings(),
+        second_format in select(&[CUSCAR, DECLARATION][..]),
+    ) {
+        let [plain, written] = [0, 1].map(|at| {
+            let mut port = Port::without_budget(Version::NEWEST);
+            add_rule(&mut port, Field::HsCode, "2402");
+            add_rule(&mut port, Field::Description, "RIFLES");
+            add_rule(&mut port, Field::Words, "wood");
+            submit(&mut port, document(CUSCAR, first[at].0, &first[at].1));
+            let first_stage = port.stage(CONTAINER);
+            submit(&mut port, document(second_format, second[at].0, &second[at].1));
+            (first_stage, port.stage(CONTAINER), is_held_for_carbon_dioxide(&mut port))
+        });
+        prop_assert_eq!(plain, written);
+    }
+}
