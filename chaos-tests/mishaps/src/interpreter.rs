@@ -38,15 +38,19 @@ fn declared(case: &Inspection) -> DeclaredContainer<'_> {
     }
 }
 
-/// Returns the part of a manifest that sensors are compared with.
+/// Returns the part of a manifest that sensors are compared with. They read the codes of the goods, but no wording.
 fn declared_load(case: &Inspection) -> Manifest {
-    Manifest {
+    let mut load = Manifest {
         document: None,
         dispatch_country: Default::default(),
         parties: Vec::new(),
         routing: Default::default(),
         ..Manifest::clone(&case.manifest)
+    };
+    for item in &mut load.goods {
+        item.description = Default::default();
     }
+    load
 }
 
 pub(crate) fn interpreted_files(submission: &Submission) -> Vec<(usize, FileKind, &[u8])> {

@@ -4,6 +4,7 @@ use portcullis_domain::version::Version;
 
 use crate::mishap::{DeviceFault, FileFault, Mishap, Source, TruckFault};
 use crate::oracle::Violation;
+use crate::paperwork::{Format, Habit};
 use crate::run::Runner;
 use crate::story::{Cargo, Feature, SUSPECT, Story, Truck, container_number};
 use crate::{Campaign, compare_transports, measure_workload};
@@ -25,6 +26,24 @@ fn finds_and_shrinks_the_slow_truck_that_version_6_releases() {
     let (violation, _) = campaign.judge(&story).violations.pop_first().unwrap();
     assert!(violation <= Violation::ThreatLeavesDespiteEvidence, "{violation:?}");
     assert_eq!(campaign.shrink(story, violation, Story::simplifications), smallest);
+}
+
+#[test]
+#[ignore = "slow: new-seeds"]
+fn finds_the_faults_of_version_6_with_codes_in_the_text_and_shared_masses() {
+    let [mut old, mut new] = [Version::V6, Version::NEWEST].map(|version| Campaign::new(version).unwrap());
+    for (habit, cargo) in [
+        (Habit::CodeInText(0), Cargo::TargetedCode),
+        (Habit::SharedMass, Cargo::MassBeyondBill),
+    ] {
+        let mut story = Story::new(vec![Truck {
+            cargo,
+            ..Truck::compliant(SUSPECT, 60)
+        }]);
+        (story.format, story.habits) = (Some(Format::Cuscar), [habit].into());
+        assert!(!old.judge(&story).violations.is_empty(), "{story}");
+        assert!(new.judge(&story).violations.is_empty(), "{story}");
+    }
 }
 
 fn assert_no_violation(seeds: impl IntoIterator<Item = u64>) {

@@ -90,7 +90,8 @@ fn add_rule(name: &str, source: String, action: Channel) -> Result<ExternalBody>
         source,
         action,
         sensors: Vec::new(),
-        review_unknown: true,
+        // A document check would hide that a targeted code was not read.
+        review_unknown: action == Channel::Scan,
         owner: ANALYST.parse()?,
         from: None,
         until: None,

@@ -13,35 +13,45 @@ const TOLERANCE_KG: u64 = 2_000;
 
 /// The payloads that agree with the documents of a vehicle's containers.
 #[derive(Debug, Clone)]
-pub(crate) struct ExpectedMass(RangeInclusive<u64>);
+pub(crate) struct ExpectedMass {
+    kg: RangeInclusive<u64>,
+    /// The documents give no mass, or only a bill's total as a bound.
+    is_unknown: bool,
+}
 
 impl ExpectedMass {
     pub(crate) fn is_exceeded_by(&self, payload_kg: u64) -> bool {
-        payload_kg > *self.0.end()
+        payload_kg > *self.kg.end()
     }
 
     pub(crate) fn is_unknown(&self) -> bool {
-        *self.0.end() == u64::MAX
+        self.is_unknown
     }
 
     /// `None` stands for a container whose documents are unknown. Such a vehicle may have any mass.
     pub(crate) fn of<'a>(mut containers: impl Iterator<Item = Option<&'a Manifest>>) -> Self {
+        let mut has_bound = false;
         let sum = containers.try_fold((0_u64, 0_u64), |(least, most), manifest| {
             let manifest = manifest?;
             let declared_g = manifest.declared_mass_g().filter(|grams| *grams > 0);
-            let goods_kg = declared_g.or(manifest.empty.then_some(0))? / 1000;
+            let own_g = declared_g.or(manifest.empty.then_some(0));
+            let most_g = own_g.or_else(|| manifest.mass_bound_g())?;
+            has_bound |= own_g.is_none();
             let tare_kg = manifest
                 .tare_mass_g
                 .map(|grams| grams / 1000)
                 .filter(|kg| TARE_KG.contains(kg));
             Some((
-                least + goods_kg + tare_kg.unwrap_or(*TARE_KG.start()),
-                most + goods_kg + tare_kg.unwrap_or(*TARE_KG.end()),
+                least + own_g.unwrap_or(0) / 1000 + tare_kg.unwrap_or(*TARE_KG.start()),
+                most + most_g / 1000 + tare_kg.unwrap_or(*TARE_KG.end()),
             ))
         });
-        Self(sum.map_or(0..=u64::MAX, |(least, most)| {
-            least.saturating_sub(TOLERANCE_KG)..=most + TOLERANCE_KG
-        }))
+        Self {
+            is_unknown: has_bound || sum.is_none(),
+            kg: sum.map_or(0..=u64::MAX, |(least, most)| {
+                least.saturating_sub(TOLERANCE_KG)..=most + TOLERANCE_KG
+            }),
+        }
     }
 }
 
@@ -57,7 +67,7 @@ pub(crate) fn overloaded_vehicles(
     let explained_without = |left_out: &dyn Fn(usize, usize) -> bool| {
         let fits = |weighing: usize, vehicle: usize| {
             !left_out(weighing, vehicle)
-                && vehicles[vehicle].0.contains(&payloads_kg[weighing])
+                && vehicles[vehicle].kg.contains(&payloads_kg[weighing])
                 && may_belong(weighing, vehicle)
         };
         let mut assigned = vec![None; vehicles.len()];
@@ -111,7 +121,10 @@ mod tests {
             (&[19, 20], &[10, 20], &[0]),
         ];
         for (weighings, expected, overloaded) in cases {
-            let vehicles = Vec::from_iter(expected.iter().map(|mass| ExpectedMass(mass - 2..=mass + 2)));
+            let vehicles = Vec::from_iter(expected.iter().map(|mass| ExpectedMass {
+                kg: mass - 2..=mass + 2,
+                is_unknown: false,
+            }));
             assert_eq!(
                 overloaded_vehicles(weighings, 0, &vehicles, |_, _| true),
                 overloaded,

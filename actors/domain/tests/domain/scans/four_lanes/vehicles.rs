@@ -530,6 +530,23 @@ fn neighbours_misread_ticket_does_not_hide_excess_mass() {
 }
 
 #[test]
+fn mass_beyond_a_whole_bill_stops_its_truck_although_the_ticket_cannot_be_joined() {
+    for (payload_t, is_overweight) in [(15, false), (37, true)] {
+        let (mut site, number) = (site(false), container(1));
+        let mut manifest = cuscar(&number, "090111", 12);
+        (manifest.gross_mass_g, manifest.goods[0].gross_mass_g) = (None, None);
+        manifest.share_mass(None, 24_000_000);
+        site.declare(&number, manifest);
+        let start = site.now;
+        site.wait(48_000);
+        site.write_record(Weighbridge, &[], start, ticket(payload_t, is_overweight));
+        site.write_record(Radiography, &[&number], start.plus_millis(48_000), clean());
+        (0..4).for_each(|_| site.advance(JOIN_WAIT_MS));
+        assert_eq!(site.may_leave(&number), !is_overweight);
+    }
+}
+
+#[test]
 fn policy_needs_as_many_officers_for_a_possible_owner_as_for_the_image() {
     check(
         true,
