@@ -37,3 +37,5 @@ match-identifier-other = identifier
 match-same-identifier = same { $kind }: { $identifier }
 match-same-vessel-name = same vessel name: { $name }
 match-partner-identifier = same identifier on the partner's list
+match-chance-address = these words are usual in addresses
+match-chance-other-number = ordinary words with another number

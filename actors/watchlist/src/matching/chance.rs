@@ -94,6 +94,30 @@ pub(super) fn reason(
     differs.then(|| detail!("match-chance-one-word"))
 }
 
+/// Returns whether the names share only words that any address may have, as in "Third Floor".
+pub(super) fn shares_only_address_words(query: &Name, listed: &Name, comparison: &Comparison) -> bool {
+    let both_are_companies = [query, listed].iter().all(|name| legal_forms(name).count() > 0);
+    !both_are_companies && paired_words(listed, comparison).all(Word::is_address_word)
+}
+
+/// Returns whether only its number identifies the listed name, as in "Department 154", and the query lacks that number.
+pub(super) fn lacks_identifying_number(query: &Name, listed: &Name, comparison: &Comparison) -> bool {
+    let listed_numbers = listed.role_mask(|role| role == Role::Number);
+    let is_ordinary = |word: &Word| word.is_address_word() || !word.is_rare();
+    comparison.differences.iter().any(|difference| {
+        let has_other_number = difference.query_mask != 0 && listed_numbers != 0;
+        difference.kind == DifferenceKind::Numbers
+            && difference.listed_mask == listed_numbers
+            && (shares_only_address_words(query, listed, comparison)
+                || has_other_number && paired_words(listed, comparison).all(is_ordinary))
+    })
+}
+
+fn paired_words<'n>(listed: &'n Name, comparison: &Comparison) -> impl Iterator<Item = &'n Word> {
+    let pairs = comparison.required_pairs.iter();
+    listed.words_in(pairs.fold(0, |mask, pair| mask | pair.listed_mask))
+}
+
 /// Returns the roles of the words outside the `matched` mask.
 fn remaining_roles(name: &Name, matched: u32) -> Vec<Role> {
     name.words_in(!matched).map(|word| word.role).collect()

@@ -28,7 +28,7 @@ use self::spelling::WordSignature;
 use crate::list::{EntryKind, MAX_NAME_CHARS};
 
 /// The version of the scoring rules, incremented by any change that can alter a score. Record it with every hit.
-pub const MATCHER_VERSION: u32 = 4;
+pub const MATCHER_VERSION: u32 = 5;
 /// The lowest score that counts as a hit by default.
 pub const DEFAULT_THRESHOLD: u8 = 70;
 /// The maximum score of a name embedded in a longer text without delimiters.

@@ -76,6 +76,10 @@ impl Word {
         self.role == Role::Distinctive && !VOCABULARY.is_common(&self.text)
     }
 
+    pub(super) fn is_address_word(&self) -> bool {
+        VOCABULARY.address_words.contains(self.text.as_str())
+    }
+
     /// Returns the spellings that may abbreviate a listed word: the normalised text, the original ("tech" for
     /// "technical"), and the original without a plural ending ("systms" for "system"). The last is needed because
     /// listed generic words are normalised to the singular.

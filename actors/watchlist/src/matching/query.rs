@@ -112,14 +112,20 @@ impl Query {
                         .words_in(mask << 1 & !mask)
                         .any(|next| !next.after_break && !next.is_party_marker);
                 let mut last_reason = None;
-                if let Some(reason) = chance::reason(
-                    &part,
-                    listed,
-                    kind,
-                    &comparison,
-                    cost == EMBEDDED_COST || lacks_end_delimiter,
-                ) {
-                    match corroboration() {
+                let is_leading_company =
+                    mask & 1 == 1 && !self.is_prose && listed.words.iter().any(Word::is_legal_form);
+                let may_be_address = cost > 0 && !is_leading_company && !follows_party_marker(name, mask);
+                let doubt = if chance::lacks_identifying_number(&part, listed, &comparison) {
+                    // Every country has numbered departments, so nothing corroborates this match.
+                    Some((detail!("match-chance-other-number"), Corroboration::None))
+                } else if may_be_address && chance::shares_only_address_words(&part, listed, &comparison) {
+                    Some((detail!("match-chance-address"), corroboration()))
+                } else {
+                    let embedded = cost == EMBEDDED_COST || lacks_end_delimiter;
+                    chance::reason(&part, listed, kind, &comparison, embedded).map(|reason| (reason, corroboration()))
+                };
+                if let Some((reason, corroboration)) = doubt {
+                    match corroboration {
                         Corroboration::None => {
                             last_reason = Some(detail!("match-deduction", reason, points = chance::cost(score)));
                             score -= chance::cost(score);
@@ -187,6 +193,12 @@ fn is_single_word_contact(name: &Name, mask: u32) -> bool {
     (mask & name.required_mask).is_power_of_two()
         && name.words_in(mask >> 1 & !mask).any(Word::introduces_contact)
         && !name.words_in(mask).any(Word::is_legal_form)
+}
+
+/// Returns whether the words in `mask` follow a phrase that introduces a party, such as "c/o", and not just a contact.
+fn follows_party_marker(name: &Name, mask: u32) -> bool {
+    name.words_in(mask >> 1 & !mask)
+        .any(|word| word.is_party_marker && !word.introduces_contact())
 }
 
 /// Returns the mask of the words in `name` that may pair with a listed word.

@@ -86,6 +86,18 @@ const COMMON_WORDS: &str = "\
     dalian dongguan guangdong guangzhou hangzhou hong hongkong jiangsu kong nanjing ningbo qingdao shandong shanghai \
     shenzhen suzhou tianjin wuhan xiamen zhejiang";
 
+/// Words that locate something in an address or a reference, and the ordinals that accompany them. "Saint" is the
+/// normalised form of "st".
+const ADDRESS_WORDS: &str = "\
+    annex apartment area avenue base basement batch bay berth block boulevard box branch building bureau center complex \
+    department district division dock door estate factory flat floor gate ground hall highway house item lane level lot \
+    main market no nr number office order park phase pier plant plaza plot port ref reference road room route section \
+    sector shop square station store street suite terminal tower unit warehouse wing yard zone central industrial east \
+    west north south first second third fourth fifth sixth seventh eighth ninth tenth saint nd rd th batiment \
+    departement etage rue unite usine premier deuxieme troisieme avenida calle departamento edificio oficina piso planta \
+    unidad primer segundo tercer andar bloco escritorio rua sala unidade primeiro terceiro abteilung buro gebaude halle \
+    stock strasse werk";
+
 /// Country-specific legal forms, grouped by jurisdiction. They are rarely used as translations of foreign forms.
 const NATIONAL_FORMS: [&str; 15] = [
     "gmbh mbh ag kg aktiengesellschaft gesellschaftmitbeschrankterhaftung gesellschaftmitbeschraenkterhaftung",
@@ -132,6 +144,7 @@ pub(super) struct Vocabulary {
     pub(super) particles: HashSet<&'static str>,
     pub(super) generic_words: HashSet<&'static str>,
     common_words: HashSet<&'static str>,
+    pub(super) address_words: HashSet<&'static str>,
     pub(super) synonyms: HashMap<&'static str, &'static str>,
     pub(super) numbers: HashMap<&'static str, u32>,
 }
@@ -150,6 +163,7 @@ pub(super) static VOCABULARY: LazyLock<Vocabulary> = LazyLock::new(|| {
         particles: PARTICLES.split_whitespace().collect(),
         generic_words: GENERIC_WORDS.split_whitespace().collect(),
         common_words: COMMON_WORDS.split_whitespace().collect(),
+        address_words: ADDRESS_WORDS.split_whitespace().collect(),
         synonyms: synonyms
             .flat_map(|(word, others)| others.split(' ').map(move |other| (other, word)))
             .collect(),

@@ -112,3 +112,41 @@ fn short_word_after_long_legal_form_is_part_of_the_name() {
     let hits = |name| index.check_name(name, DEFAULT_THRESHOLD).unwrap().len();
     assert_eq!([hits("OOO QXZ Tekhnologii"), hits("OOO Tekhnologii")], [1, 0]);
 }
+
+#[test]
+fn address_words_hit_only_as_a_name_or_with_a_shared_detail() {
+    for (declared, listed, country, hits) in [
+        ("THIRD FLOOR, 12 MARKET ROAD, CHENNAI", "Third Floor", "IN", 0),
+        ("Example Tiles\nTHIRD FLOOR, 12 MARKET ROAD", "Third Floor", "IN", 0),
+        ("OFFICE 39, HARBOUR TOWER, DUBAI", "Office 39", "AE", 0),
+        ("UNIT 110, 5 DOCK ROAD, LEEDS", "Unit 110", "GB", 0),
+        ("Example Inc\nMAIN STREET 1095 DAYTON", "Main Street 1095", "US", 0),
+        ("Third Floor", "Third Floor", "IN", 1),
+        ("Example GmbH c/o Office 39", "Office 39", "DE", 1),
+        ("Office 39, Milden Road, Kazan", "Office 39", "RU", 1),
+        ("NORTH GATE, 5 Quay Road", "North Gate Ltd", "BR", 1),
+        ("Market Square LLC, 1 Dock Road", "OOO Market Square", "BR", 1),
+    ] {
+        let index = official_list_index(listed, "Company");
+        let found = index.check_party(declared, &[country], DEFAULT_THRESHOLD).unwrap();
+        assert_eq!(found.len(), hits, "{declared}");
+    }
+}
+
+#[test]
+fn ordinary_word_with_another_number_is_no_hit_even_in_the_same_country() {
+    for (declared, listed, hits) in [
+        ("DEPT048", "Department 154", 0),
+        ("DEPT048", "Department 140/14", 0),
+        ("DEPARTMENT", "Department 154", 0),
+        ("Division 12", "Division 39", 0),
+        ("Platform 7", "Platform 21", 0),
+        ("DEPT 154", "Department 154", 1),
+        ("Department 140", "Department 140/14", 1),
+        ("Zarvenko 2", "Zarvenko 7", 1),
+    ] {
+        let index = official_list_index(listed, "Company");
+        let found = index.check_party(declared, &["RU"], DEFAULT_THRESHOLD).unwrap();
+        assert_eq!(found.len(), hits, "{declared}");
+    }
+}

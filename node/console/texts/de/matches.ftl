@@ -37,3 +37,5 @@ detail-match-identifier-other = Kennung
 detail-match-same-identifier = gleiche { $kind }: { $identifier }
 detail-match-same-vessel-name = gleicher Schiffsname: { $name }
 detail-match-partner-identifier = gleiche Kennung auf der Liste der Partnerbehörde
+detail-match-chance-address = diese Wörter sind in Anschriften üblich
+detail-match-chance-other-number = gewöhnliche Wörter mit einer anderen Nummer
