@@ -7,10 +7,9 @@ use std::collections::BTreeMap;
 use csv::StringRecord;
 use portcullis_domain::equipment::EquipmentId;
 
-use self::columns::{Columns, Role};
+use self::columns::{Columns, Role, title_says_in};
 use crate::salvage::whole_container_numbers;
 use crate::table::{Locale, Sheet, TableError};
-use crate::vocabulary;
 
 const EXCERPT_CHARS: usize = 120;
 /// Limits the lines of a file, including those that repeat a container.
@@ -63,18 +62,15 @@ pub fn read_in(bytes: &[u8], limit: usize, locale: Locale) -> Result<Vec<NumberR
     };
     let (mut rows, mut positions) = (Vec::<NumberRow>::new(), BTreeMap::new());
     for sheet in Sheet::read_all(bytes, locale, LINES_MAX, header_width)? {
-        // A sheet's name or a title may say "Gate in".
-        let mut movement = vocabulary::find("move", &sheet.name);
+        let mut is_titled_in = title_says_in(&sheet.name).unwrap_or(false);
         for table in sheet.rows.chunk_by(|_, (_, next)| header(next).is_none()) {
             let mut columns = header(&table[0].1).unwrap_or_default();
             columns.infer_movements(&table[1..]);
             for (line, cells) in table {
-                movement = vocabulary::find("move", cells.as_slice()).or(movement);
+                is_titled_in = title(cells).and_then(title_says_in).unwrap_or(is_titled_in);
                 let doubt = match sheet.hidden || sheet.annotations.hidden_rows.contains(line) {
                     true => Some(Doubt::Hidden),
-                    false => columns
-                        .denies_exit(cells, movement == Some("in"))
-                        .then_some(Doubt::NotAnExit),
+                    false => columns.denies_exit(cells, is_titled_in).then_some(Doubt::NotAnExit),
                 };
                 for row in read_line(*line, cells, &columns, doubt) {
                     let position = row
@@ -101,6 +97,13 @@ impl NumberRow {
     fn supersedes(&self, earlier: &Self) -> bool {
         self.doubt != earlier.doubt && matches!(self.doubt, None | Some(Doubt::NotAnExit))
     }
+}
+
+fn title(row: &StringRecord) -> Option<&str> {
+    let mut cells = row.iter().filter(|cell| !cell.trim().is_empty());
+    cells
+        .next()
+        .filter(|text| cells.next().is_none() && whole_container_numbers(text).is_empty())
 }
 
 fn header(row: &StringRecord) -> Option<Columns> {
@@ -217,6 +220,7 @@ mod tests {
             "Contêiner;Situação\n$A;Saída\n$B;No pátio",
             "Containernummer\tRichtung\n$A\tAusfahrt\n$B\tEinfahrt",
             "رقم الحاوية,الحركة\nTSTU٥٦٠٠٠١١,خروج\n$B,دخول",
+            "Sorties janvier\n$A\nGate in report 02/01/2027\n$B",
             "$A OUT\n$B IN",
             "Gate out\n$A\nGate in\n$B",
             "$A;IN\n$B;OUT\n$A;OUT\n$B;IN",

@@ -13,7 +13,7 @@
 //! | Directory | Subject | Public modules |
 //! |---|---|---|
 //! | `base` | Identifiers, the canonical encoding, hashing, cluster versions, refusals and findings | [`backoff`], [`codec`], [`mod@detail`], [`finding`], [`id`], [`merkle`], [`text`], [`text_file`], [`version`] |
-//! | `freight` | Containers and their documents | [`document`], [`equipment`], [`exchange`], [`manifest`], [`packed`], [`routing`] |
+//! | `freight` | Containers and their documents | [`document`], [`equipment`], [`exchange`], [`goods_text`], [`manifest`], [`packed`], [`routing`] |
 //! | `sensing` | Lanes and their devices, raw readings, and the evidence derived from them | [`barrier`], [`evidence`], [`gas`], [`lane`], [`model`], [`reading`], [`scan`] |
 //! | `screening` | Policies, selection, fusion, drift, scheduling, inspections, rulings and retention | [`air`], [`approval`], [`drift`], [`examination`], [`fusion`], [`gate`], [`image_review`], [`inspection`], [`instruction`], [`policy`], [`privacy`], [`report`], [`retention`], [`rollout`], [`ruling`], [`scans`], [`schedule`], [`search`], [`rescan`], [`selection`], [`sharing`], [`targeting`], [`visit`] |
 //! | `cluster` | Nodes, actor placement, messages, readiness, alarms and drills | [`alarm`], [`drill`], [`job`], [`message`], [`placement`], [`readiness`], [`recovery`], [`roster`], [`store_fault`] |
@@ -48,7 +48,7 @@ mod sensing;
 pub use auth::{access, account, session, user, webhook};
 pub use base::{backoff, codec, detail, finding, id, merkle, text, text_file, version};
 pub use cluster::{alarm, drill, job, message, placement, readiness, recovery, roster, store_fault};
-pub use freight::{document, equipment, exchange, manifest, manifest::packed, routing, shipment};
+pub use freight::{document, equipment, exchange, goods_text, manifest, manifest::packed, routing, shipment};
 pub use log::{command, event, outcome, rebuilding};
 pub use operations::{calls, health_alarms, overdue, replica_placement};
 pub use screening::{

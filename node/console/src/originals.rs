@@ -48,6 +48,11 @@ pub(crate) async fn section(api: &ApiClient, frame: &Frame, case: &pb::Inspectio
 fn render_document(document: &pb::QuotedDocument) -> Markup {
     let (digest, is_stored) = (hex(&document.sha256), document.state() == State::Stored);
     html! {
+        @if is_stored {
+            p { a href=(format!("/originals/{digest}")) { (say!("originals-download", name = format!("{digest:.8}"))) } }
+        } @else {
+            p.caution { (format!("{digest:.8}: ")) (absence(document.state())) }
+        }
         @for quote in document.quotes.iter().filter(|_| is_stored) {
             @if let Some(item) = quote.finding.as_ref().filter(|_| quote.incomplete) {
                 p { (finding(item)) " " b { (say!("originals-incomplete")) } }
@@ -55,11 +60,6 @@ fn render_document(document: &pb::QuotedDocument) -> Markup {
             @for passage in &quote.passages {
                 div.passage { bdi.m { (passage.place) } blockquote.typed dir="auto" { (passage.text) } }
             }
-        }
-        @if is_stored {
-            p { a href=(format!("/originals/{digest}")) { (say!("originals-download", name = format!("{digest:.8}"))) } }
-        } @else {
-            p.caution { (format!("{digest:.8}: ")) (absence(document.state())) }
         }
     }
 }

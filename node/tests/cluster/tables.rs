@@ -30,7 +30,7 @@ fn capped(directory: &Path, cpu_seconds: u32, arguments: &str) -> Command {
 }
 
 #[tokio::test]
-#[ignore = "slow: tables"]
+#[ignore = "slow: screening"]
 async fn the_offices_code_page_applies_to_every_list() {
     let (mut cluster, dir) = (Cluster::start(1, Vec::new()).await, tempfile::tempdir().unwrap());
     // "Tiles", "entry" and "seizure" in Arabic.
@@ -89,7 +89,7 @@ async fn the_offices_code_page_applies_to_every_list() {
 }
 
 #[tokio::test]
-#[ignore = "slow: tables"]
+#[ignore = "slow: screening"]
 async fn files_past_the_limits_are_refused_under_a_memory_cap() {
     let dir = tempfile::tempdir().unwrap();
     fs::write(dir.path().join("scale.toml"), SCALE).unwrap();
@@ -133,7 +133,7 @@ async fn files_past_the_limits_are_refused_under_a_memory_cap() {
 }
 
 #[tokio::test]
-#[ignore = "slow: tables"]
+#[ignore = "slow: screening"]
 async fn todays_ticket_is_found_among_one_and_a_half_million_under_a_memory_cap() {
     let (cluster, dir) = (Cluster::start(1, Vec::new()).await, tempfile::tempdir().unwrap());
     let endpoint = cluster.endpoint(1);

@@ -251,6 +251,8 @@ async fn chosen_columns_are_remembered_for_the_office_and_never_hide_text_silent
         assert!(label.starts_with(char::is_uppercase), "{meaning} has no label");
     }
     submit(&port, "columns", &preview_form(&refused, &["no such meaning"]), 422).await;
+    let as_seal = submit(&port, "columns", &preview_form(&refused, &["container", "seal"]), 200).await;
+    assert!(as_seal.contains("“Green coffee”, is set to “Seal”"), "{as_seal}");
     let meanings = ["container", "goods", "ignore"];
     let preview = submit(&port, "columns", &preview_form(&refused, &meanings), 200).await;
     assert_eq!(preview.matches("Will be remembered").count(), 3, "{preview}");
@@ -258,7 +260,7 @@ async fn chosen_columns_are_remembered_for_the_office_and_never_hide_text_silent
     submit(
         &port,
         "confirm",
-        &preview_form(&preview, &["container", "goods", "seal"]),
+        &preview_form(&preview, &["container", "goods", "remarks"]),
         422,
     )
     .await;
@@ -270,6 +272,7 @@ async fn chosen_columns_are_remembered_for_the_office_and_never_hide_text_silent
         result.contains("New case") && result.contains("is remembered"),
         "{result}"
     );
+    form[0] = "-Frequest=again".to_owned();
     assert!(submit(&port, "confirm", &form, 200).await.contains("Sent before"));
 
     for node in &mut port.nodes {

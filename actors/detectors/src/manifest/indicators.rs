@@ -4,9 +4,10 @@
 //! `docs/reference/indicators.md` lists the sources.
 
 use portcullis_domain::detail;
+use portcullis_domain::document::DocumentKind;
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::inspection::Inspection;
-use portcullis_domain::manifest::{Manifest, PartyRole};
+use portcullis_domain::manifest::PartyRole;
 use portcullis_domain::policy::Policy;
 use portcullis_domain::selection::Indicator;
 
@@ -38,30 +39,41 @@ pub fn document_indicators(
     // An empty container has no trader to name.
     let placeholder = placeholder_party(case, parties).filter(|_| !case.manifest.empty);
     let goods = Vec::from_iter(case.documents().flat_map(|document| &document.goods));
-    let mut indicators = named_goods::indicators(&goods);
+    // A code in the text declares nothing if the field contradicts it.
+    let conflicts = case
+        .findings
+        .iter()
+        .filter_map(|finding| finding.facts.as_ref()?.find("goods-code-conflict"));
+    let contradicted = Vec::from_iter(conflicts.filter_map(|conflict| conflict.get("written")?.as_text()));
+    let mut indicators = named_goods::indicators(&goods, &contradicted);
     indicators.extend(
-        [placeholder, mass, vagueness(&case.manifest, vague_goods, policy)]
+        [placeholder, mass, vagueness(case, vague_goods, policy)]
             .into_iter()
             .flatten(),
     );
     indicators
 }
 
-fn vagueness(manifest: &Manifest, vague_goods: &VagueGoods, policy: &Policy) -> Option<Indicator> {
-    let items = vague_goods.classify(manifest);
-    let lacks_code = items
-        .vague
+fn vagueness(case: &Inspection, vague_goods: &VagueGoods, policy: &Policy) -> Option<Indicator> {
+    let (mut is_vague, mut lacks_code, mut has_precise_item) = (false, false, false);
+    for manifest in case
+        .individual_declarations()
         .iter()
-        .any(|index| manifest.goods[*index].commodity_code.is_empty());
+        .filter(|manifest| DocumentKind::of(manifest) != DocumentKind::Plan)
+    {
+        let items = vague_goods.classify(manifest);
+        is_vague |= !items.vague.is_empty();
+        lacks_code |= items
+            .vague
+            .iter()
+            .any(|index| manifest.goods[*index].commodity_code.is_empty());
+        has_precise_item |= items.has_precise_item;
+    }
     // A trained model has measured the risk of a code, which is better than an assumption.
-    let first = items
-        .vague
-        .first()
-        .filter(|_| lacks_code || policy.manifest_models.is_empty())?;
-    Some(Indicator {
-        reason: detail!("indicator-goods-vague", item = first + 1),
+    (lacks_code || (is_vague && policy.manifest_models.is_empty())).then(|| Indicator {
+        reason: detail!("indicator-goods-vague"),
         source: detail!("indicator-source-ics2"),
-        weight: match lacks_code && !items.has_precise_item {
+        weight: match lacks_code && !has_precise_item {
             true => VAGUE_WEIGHT,
             false => PARTLY_VAGUE_WEIGHT,
         },

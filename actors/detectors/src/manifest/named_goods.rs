@@ -151,9 +151,14 @@ static TERMS: LazyLock<BTreeMap<String, &ListedGoods>> = LazyLock::new(|| {
 
 /// Returns the strongest indicator for dangerous goods, and that for controlled goods. `items` are those of all
 /// documents, because one may declare what another names.
-pub(super) fn indicators(items: &[&GoodsItem]) -> Vec<Indicator> {
+pub(super) fn indicators(items: &[&GoodsItem], contradicted_codes: &[&str]) -> Vec<Indicator> {
     let un_numbers = BTreeSet::from_iter(items.iter().filter_map(|item| item.dangerous_goods));
-    let chapters = BTreeSet::from_iter(items.iter().filter_map(|item| item.commodity_code.get(..2)));
+    let codes = items.iter().map(|item| item.commodity_code.as_str());
+    let chapters = BTreeSet::from_iter(
+        codes
+            .filter(|code| !contradicted_codes.contains(code))
+            .filter_map(|code| code.get(..2)),
+    );
     let (mut dangerous, mut controlled) = (None::<Indicator>, None);
     for item in items {
         for listed in named_in(&item.description) {
@@ -179,8 +184,17 @@ pub(super) fn indicators(items: &[&GoodsItem]) -> Vec<Indicator> {
 }
 
 fn named_in(description: &str) -> Vec<&'static ListedGoods> {
-    let (text, mut named) = (GoodsText::read(description), Vec::new());
-    let words = Vec::from_iter(text.words());
+    let text = GoodsText::read(description);
+    let mut named = Vec::from_iter(text.phrases().iter().flat_map(|phrase| named_by(phrase)));
+    // A colour often follows a comma, as in `shirt, charcoal`, so for dangerous goods a qualifier may be in another phrase.
+    let is_dangerous = |listed: &&ListedGoods| matches!(listed.required, Required::UnNumber(_));
+    named.retain(|listed| !is_dangerous(listed));
+    named.extend(named_by(&Vec::from_iter(text.words())).into_iter().filter(is_dangerous));
+    named
+}
+
+fn named_by(words: &[&str]) -> Vec<&'static ListedGoods> {
+    let mut named = Vec::new();
     for start in 0..words.len() {
         for end in start + 1..=words.len().min(start + TERM_WORDS_MAX) {
             let term = words[start..end].concat();

@@ -1,13 +1,14 @@
 //! Finds the cells that a finding refers to. Findings hold only positions, because the decision log cannot be erased.
 
+use csv::StringRecord;
 use portcullis_domain::detail::Detail;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::Finding;
 
-use super::ROWS_MAX;
 use super::columns::column_letters;
-use super::layout::non_empty_cells;
-use crate::container_numbers;
+use super::layout::{header_rows, non_empty_cells};
+use super::{Mapping, ROWS_MAX};
+use crate::salvage::whole_container_numbers;
 use crate::table::{Locale, Sheet, excerpt};
 
 /// Returns whether `text` contains the container's number, in any case and with any punctuation.
@@ -35,12 +36,9 @@ pub fn cells(
     findings: &[Finding],
     max: usize,
 ) -> Vec<Vec<(String, String)>> {
-    // The right separator leaves the least other text in the first container number's cell.
-    let score_separator = |sheet: &Sheet| {
-        let mut cells = sheet.rows.iter().flat_map(|(_, row)| row);
-        cells
-            .find(|cell| has_number(cell))
-            .map_or(0, |cell| usize::MAX - cell.len())
+    let score_separator = |sheet: &Sheet| match header_rows(sheet, &Mapping::default()).first() {
+        Some((_, recognised_count)) => usize::MAX / 2 + recognised_count,
+        None => header(sheet).map_or(0, StringRecord::len),
     };
     let sheets = Sheet::read_all(bytes, locale, ROWS_MAX, score_separator).unwrap_or_default();
     let mut quotes = vec![Vec::new(); findings.len()];
@@ -64,8 +62,16 @@ pub fn cells(
     quotes
 }
 
-fn has_number(text: &str) -> bool {
-    !container_numbers(text.as_bytes()).is_empty()
+/// Returns whether `text` contains any container number.
+pub fn has_number(text: &str) -> bool {
+    !whole_container_numbers(text).is_empty()
+}
+
+/// Returns the fullest row above the first container number.
+fn header(sheet: &Sheet) -> Option<&StringRecord> {
+    let rows = sheet.rows.iter().map(|(_, row)| row);
+    rows.take_while(|row| !row.iter().any(has_number))
+        .max_by_key(|row| non_empty_cells(row).count())
 }
 
 /// Marks the rows that name the container, and the rows without a number that follow them.
@@ -83,10 +89,7 @@ fn sheet_cells<'a>(
     field: &'a str,
     named_line: Option<usize>,
 ) -> impl Iterator<Item = (String, &'a str)> {
-    let rows = sheet.rows.iter().map(|(_, row)| row);
-    let header = rows
-        .take_while(|row| !row.iter().any(has_number))
-        .max_by_key(|row| non_empty_cells(row).count());
+    let header = header(sheet);
     let named_column = header.and_then(|row| row.iter().position(|name| name.trim() == field));
     let is_text_box = field == "text box";
     let is_quoted = move |column: usize| match field.strip_prefix("column ") {

@@ -72,10 +72,10 @@ impl Columns {
     }
 
     /// Returns whether the row is no exit. A column that states the movement overrides the list's title.
-    pub(super) fn denies_exit(&self, row: &StringRecord, title_says_in: bool) -> bool {
+    pub(super) fn denies_exit(&self, row: &StringRecord, is_titled_in: bool) -> bool {
         let is_decisive = |role: &Role| matches!(role, Role::InOrOut | Role::ExitTime);
         let has_decisive_column = self.0.iter().any(is_decisive);
-        (title_says_in && !has_decisive_column)
+        (is_titled_in && !has_decisive_column)
             || self.0.iter().skip(row.len()).any(is_decisive)
             || self.cells(row).any(|(role, cell)| match role {
                 Role::InOrOut => !says_out(cell) || says_in(cell),
@@ -89,6 +89,11 @@ impl Columns {
                 Role::Reference | Role::Place => false,
             })
     }
+}
+
+/// Returns whether a title such as "Gate in report" announces something other than exits, if it names any movement.
+pub(super) fn title_says_in(title: &str) -> Option<bool> {
+    (says_out(title) || says_in(title)).then(|| !says_out(title))
 }
 
 fn says_out(text: &str) -> bool {

@@ -80,6 +80,8 @@ finding_codes! {
     52 CurrencyConverted "CURRENCY_CONVERTED" "A price was converted with the exchange rates of the policy.",
     53 InputNotWeighed "INPUT_NOT_WEIGHED" "A model input is missing or outside the training data, and was not scored.",
     54 GoodsVague "GOODS_VAGUE" "A goods description is too vague to tell what the goods are.",
+    55 CodeInText "CODE_IN_TEXT" "A commodity code or UN number was read from the goods description.",
+    56 MassImpossible "MASS_IMPOSSIBLE" "The declared mass is more than a container can hold.",
     // About radiation data.
     60 AttributeSpelling "ATTRIBUTE_SPELLING" "An attribute is spelled as in another edition of the standard.",
     61 DocumentIdEmpty "DOCUMENT_ID_EMPTY" "The document id is empty or missing.",
@@ -263,7 +265,7 @@ impl FindingCode {
             Self::DocumentRefused | Self::SameLoad => Version::V5,
             Self::TraceUncalibrated | Self::CarbonDioxideHigh => Version::V5,
             Self::AlarmNearby => Version::V6,
-            Self::ReleaseInDoubt => Version::V7,
+            Self::CodeInText | Self::MassImpossible | Self::ReleaseInDoubt => Version::V7,
             Self::PortalAlarm | Self::PortalGammaAlarm | Self::DeviceFault | Self::CheckValueUnreadable => Version::V7,
             Self::NumberConflict | Self::AnalystSuspicion | Self::JoinUncertain => Version::V7,
             _ => Version::V1,
@@ -276,7 +278,11 @@ impl FindingCode {
         version < self.min_version()
             && matches!(
                 self,
-                Self::ContainerLocated | Self::EmptyVerified | Self::CurrencyConverted | Self::LoadSignature
+                Self::ContainerLocated
+                    | Self::EmptyVerified
+                    | Self::CurrencyConverted
+                    | Self::LoadSignature
+                    | Self::CodeInText
             )
     }
 
@@ -289,6 +295,8 @@ impl FindingCode {
             known if known.min_version() <= version => known,
             Self::TextUnread => Self::ElementUnused.downgrade_to(version),
             Self::GoodsVague => Self::ValueUnreadable,
+            Self::CodeInText => Self::ElementMisplaced.downgrade_to(version),
+            Self::MassImpossible => Self::ValueUnreadable.downgrade_to(version),
             Self::ValueSpelling => Self::AttributeSpelling,
             Self::CountedOnce => Self::ElementMisplaced,
             Self::ImageWeighed => Self::DensityAnomaly,

@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, reason = "tests may panic")]
 
 mod air;
+mod column_choices;
 mod condition;
 mod documents;
 mod drift;
@@ -11,6 +12,8 @@ mod fusion;
 mod gate;
 mod golden;
 mod golden_events;
+mod goods_decisions;
+mod goods_text;
 mod growth;
 mod history;
 mod properties;

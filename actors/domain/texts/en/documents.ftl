@@ -118,7 +118,7 @@ edifact-trailer-count-differs = { $tag } states { $input }, the true count is { 
 edifact-trailer-reference-differs = { $tag } has the reference { $trailer_reference }, its header { $header_reference }
 edifact-un-number-missing = dangerous goods are declared without a valid UN number
 edifact-una-space-missing = the space before the terminator is missing
-edifact-unplaced-goods-ignored = a goods item is in no container (SGP) and was ignored
+edifact-unplaced-goods-ignored = a goods item names no container (SGP), and its mass was not used
 edifact-unplaced-goods-unscreened = a goods item names no container (SGP), and may be in this one; read the original
 edifact-value-incomplete = a value lacks its amount or currency
 

@@ -3,7 +3,7 @@
 indicator-controlled-undeclared = A description names { $goods }, but no commodity code for such goods is declared.
 indicator-dangerous-undeclared = A description names { $goods }, but no UN number for such goods is declared.
 indicator-goods-unusual = None of the last { $count } loads { $group } had such goods.
-indicator-goods-vague = The description of item { $item } is too vague to tell what the goods are.
+indicator-goods-vague = A description is too vague to tell what the goods are.
 indicator-group-route = on this route
 indicator-group-trader = of this trader
 indicator-mass-impossible = A document declared more mass than a container can hold.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use portcullis_documents::container_list::quote::{cells, mentions, number_in};
+use portcullis_documents::container_list::quote::{cells, has_number, mentions, number_in};
 use portcullis_documents::table::Locale;
 use portcullis_documents::tree::Node;
 use portcullis_domain::equipment::EquipmentId;
@@ -40,7 +40,8 @@ pub fn quote(document: &[u8], locale: Locale, container: &EquipmentId, findings:
 }
 
 fn bounded_quote((finding, mut passages): (&Finding, Passages)) -> Quote {
-    let further = number_in(finding, "more").or(number_in(finding, "repeats"));
+    // A finding gives only the first of several places, so the others may be outside the container's rows or groups.
+    let has_further_places = number_in(finding, "more").or(number_in(finding, "repeats")).is_some();
     // Other findings, such as one about a picture, have no exact place. Their passages only give the context.
     let has_place = finding.facts.as_ref().is_some_and(|facts| {
         let ids = [
@@ -51,10 +52,7 @@ fn bounded_quote((finding, mut passages): (&Finding, Passages)) -> Quote {
         ];
         ids.iter().any(|id| facts.find(id).is_some())
     });
-    let mut is_complete = has_place
-        && number_in(finding, "fields").is_none()
-        && passages.len() > further.unwrap_or(0)
-        && passages.len() <= PASSAGES_MAX;
+    let mut is_complete = has_place && !has_further_places && (1..=PASSAGES_MAX).contains(&passages.len());
     passages.truncate(PASSAGES_MAX);
     let mut chars_left = QUOTE_CHARS_MAX;
     passages.retain_mut(|(_, text)| {
@@ -115,16 +113,37 @@ fn elements(document: &[u8], container: &EquipmentId, findings: &[Finding]) -> O
     Some(findings.iter().map(passages).collect())
 }
 
-/// Of repeated groups, such as bills, keeps those that name the container, if any does. Returns whether `node` names it.
-fn remove_other_containers(node: &mut Node, container: &EquipmentId) -> bool {
-    let children = node.children.iter_mut();
-    let is_own = Vec::from_iter(children.map(|child| remove_other_containers(child, container)));
-    let own = node.children.iter().zip(&is_own).filter(|(_, is_own)| **is_own);
+/// The containers that an element or its descendants name.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Named {
+    Nothing,
+    OnlyOthers,
+    Own,
+}
+
+/// Removes the groups, such as bills, that name only other containers.
+fn remove_other_containers(node: &mut Node, container: &EquipmentId) -> Named {
+    let mut named = match () {
+        () if mentions(&node.text, container) => Named::Own,
+        () if has_number(&node.text) => Named::OnlyOthers,
+        () => Named::Nothing,
+    };
+    let children = Vec::from_iter(
+        node.children
+            .iter_mut()
+            .map(|child| remove_other_containers(child, container)),
+    );
+    let own = node
+        .children
+        .iter()
+        .zip(&children)
+        .filter(|(_, named)| **named == Named::Own);
     let own_names = BTreeSet::from_iter(own.map(|(child, _)| child.name.clone()));
-    let mut is_own = is_own.into_iter();
+    named = children.iter().copied().fold(named, Named::max);
+    let mut children = children.into_iter();
     node.children
-        .retain(|child| is_own.next() == Some(true) || child.children.is_empty() || !own_names.contains(&child.name));
-    !own_names.is_empty() || mentions(&node.text, container)
+        .retain(|child| children.next() != Some(Named::OnlyOthers) || !own_names.contains(&child.name));
+    named
 }
 
 #[cfg(test)]
@@ -175,9 +194,22 @@ mod tests {
             let list = "Container;Goods;Zusatz\nMSKU 123456-5;Tea, green;for Ana Berg\nTEMU3412100;Tea;other text\nMSKU1234565;Rice;and rifles\n";
             assert_eq!(
                 quoted_list(&list.replace(';', separator)),
-                ["C2 Zusatz: for Ana Berg", "C4 Zusatz: and rifles"]
+                ["C2 Zusatz: for Ana Berg", "C4 Zusatz: and rifles", "…"]
             );
         }
+    }
+
+    #[test]
+    fn a_comma_between_numbers_is_not_taken_for_the_separator() {
+        let list = "Container;Goods;Zusatz\nMSKU1234565, TEMU3412100;Tea;and rifles\n";
+        assert_eq!(quoted_list(list), ["C2 Zusatz: and rifles"]);
+    }
+
+    #[test]
+    fn a_bill_without_containers_is_quoted_too() {
+        let xml = "<M><Bill><No>MSKU1234565</No><Extra>1</Extra></Bill><Bill><Extra>rifles</Extra></Bill></M>";
+        let finding = Finding::new(FindingCode::TextUnread, "Extra", "");
+        assert_eq!(quoted(xml, vec![finding]), ["Extra: 1", "Extra: rifles", "…"]);
     }
 
     #[test]
@@ -203,7 +235,10 @@ mod tests {
         let file = "UNA:+.? '\nUNB+UNOA:2+LINE+PORT+260301:1200+9'UNH+1+COPRAR:D:95B:UN'BGM+118+1+9'\
             EQD+CN+TEMU3412100'ZZZ+OTHER?'S TEXT'EQD+CN+MSKU1234565'ZZZ+FOR ANA BERG'ZZZ+AND RIFLES'UNT+8+1'UNZ+1+9'";
         let findings = own_findings(read(file.as_bytes(), &ReadOptions::default(), || [7; 16]).unwrap());
-        assert_eq!(quoted(file, findings), ["#7: ZZZ+FOR ANA BERG", "#8: ZZZ+AND RIFLES"]);
+        assert_eq!(
+            quoted(file, findings),
+            ["#7: ZZZ+FOR ANA BERG", "#8: ZZZ+AND RIFLES", "…"]
+        );
     }
 
     #[test]

@@ -123,7 +123,7 @@ fn preview_page(frame: &Frame, mut draft: FormDraft, preview: &pb::PreviewDocume
                 (columns::screening_warning(&preview.columns))
                 div { button { (say!("upload-list-confirm")) } }
                 @if preview.containers.len() < (preview.total as usize) { p.m { (say!("upload-first-rows", count = preview.containers.len())) } }
-                (table(&preview.containers))
+                div.wide tabindex="0" role="group" aria-label=(say!("upload-list")) { (table(&preview.containers)) }
             }
         }
     };

@@ -99,7 +99,7 @@ columns-not-saved = Die Liste wurde mit Ihrer Auswahl der Spalten gelesen, aber 
 
 originals-title = Text im Original
 originals-logged = Ihr Zugriff wird protokolliert.
-originals-incomplete = Nicht alles lässt sich zitieren: Lesen Sie die Datei.
+originals-incomplete = Womöglich ist hier nicht alles zitiert: Lesen Sie die Datei.
 originals-download = Original { $name } herunterladen
 originals-erased = Das Original wurde gelöscht, auf Antrag oder nach Ablauf der Aufbewahrungsfrist. Bitten Sie den Absender um eine Kopie.
 originals-unavailable = Das Original ist nicht gespeichert. Bitten Sie den Absender um eine Kopie.
@@ -107,7 +107,7 @@ originals-unavailable = Das Original ist nicht gespeichert. Bitten Sie den Absen
 meaning-container = Containernummer
 meaning-size_type = Größe und Typ
 meaning-full_empty = Voll oder leer
-meaning-seal = Siegel
+meaning-seal = Verschluss
 meaning-reference = Referenz
 meaning-bill_of_lading = Konnossement
 meaning-house_bill = Hauskonnossement

@@ -99,7 +99,7 @@ columns-not-saved = The list was read with your choice of columns, but you may h
 
 originals-title = Text in the original
 originals-logged = Your access is logged.
-originals-incomplete = Not all of it can be quoted: read the file.
+originals-incomplete = There may be more than is quoted here: read the file.
 originals-download = Download original { $name }
 originals-erased = The original was erased, on request or because its retention period ended. Ask the sender for a copy.
 originals-unavailable = The original is not stored. Ask the sender for a copy.

@@ -6,7 +6,7 @@ use portcullis_client::channel::error_chain;
 use portcullis_detectors::container_list::{self, ColumnInfo, Mapping};
 use portcullis_detectors::declaration::{self, DeclarationError, DeclaredContainer};
 use portcullis_domain::equipment::EquipmentId;
-use portcullis_domain::finding::Finding;
+use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::{Manifest, Party, PartyDetails, Personal};
 use portcullis_edifact::{self as edifact, Action, Format, ReadOptions, SkipReason};
 use portcullis_wire::announcement::{encode_declaration, encode_role};
@@ -160,6 +160,9 @@ fn build_preview(
     for entry in &mut preview.containers {
         entry.findings.extend(entry.manifest.discard_impossible_mass());
         if let Some(bill) = entry.manifest.joined_bill() {
+            entry
+                .findings
+                .retain(|finding| finding.code != FindingCode::EquipmentIdShape);
             entry.id = format!("bill: {bill}");
             "for every container of this bill".clone_into(&mut entry.detail);
         }

@@ -20,7 +20,8 @@ macro_rules! embedded {
 }
 
 static ENGLISH: LazyLock<Catalogue> = embedded!("en":
-    "checks", "control", "detectors", "devices", "documents", "matches", "node", "passes", "releases", "vehicles", "visits"
+    "bills", "checks", "control", "detectors", "devices", "documents", "goods", "indicators", "lists", "manifests", "matches",
+    "node", "passes", "releases", "tables", "vehicles", "visits"
 );
 pub(super) static LEGACY: LazyLock<Catalogue> =
     embedded!("legacy": "control", "detectors", "documents", "matches", "node", "visits");

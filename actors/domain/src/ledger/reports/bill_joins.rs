@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use super::RequestContext;
-use super::bills::BillCargo;
+use super::bills::{BillCargo, COMPARED_VISITS_MAX};
 use super::declarations::apply_revision;
 use crate::base::finding::{Finding, FindingCode, is_exercise};
 use crate::base::id::{InspectionNo, TerminalId};
@@ -34,6 +34,10 @@ use crate::screening::report::Report;
 const UNIQUE_BILL_LEN_MIN: usize = 8;
 
 impl BillCargo {
+    pub(super) fn has_unique_bill(&self) -> bool {
+        self.bill.as_str().len() >= UNIQUE_BILL_LEN_MIN
+    }
+
     fn joined_copy(&self) -> PackedManifest {
         let mut copy = self.announcement.manifest.clone();
         copy.join_by_bill(self.bill.clone());
@@ -50,8 +54,8 @@ impl BillCargo {
     /// Returns whether `document` puts its container on this cargo's bill. A joined copy does so for its house bills.
     fn is_on_bill(&self, document: &PackedManifest) -> bool {
         let mut bills = document.routing.bills.iter();
-        let is_other_voyage = self.bill.as_str().len() < UNIQUE_BILL_LEN_MIN
-            && document.routing.same_call(&self.announcement.manifest.routing) == Some(false);
+        let is_other_voyage =
+            !self.has_unique_bill() && document.routing.same_call(&self.announcement.manifest.routing) == Some(false);
         !is_other_voyage
             && bills.any(|bill| {
                 bill.number.is_compatible_with(&self.bill)
@@ -253,7 +257,7 @@ impl Ledger {
         let others = || self.open_visits_near(&cargo.bill).filter(|other| is_on_bill(other));
         is_on_bill(case)
             && cargo.only_terminal().is_none_or(|terminal| *terminal == case.terminal)
-            && (!case.manifest.empty || others().all(|other| other.manifest.empty))
+            && (!case.manifest.empty || others().take(COMPARED_VISITS_MAX).all(|other| other.manifest.empty))
             && !self.is_stowed_elsewhere(case, cargo)
     }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::bills::COMPARED_VISITS_MAX;
 use crate::base::codec::canonical;
 use crate::base::id::InspectionNo;
 use crate::base::version::Rule;
@@ -77,20 +78,25 @@ fn loads_of(case: &Inspection) -> Option<Vec<Load>> {
 impl Ledger {
     /// Replaces a declared mass that no container can hold with a finding. Call this before proposing a request.
     pub fn discard_impossible_mass(&self, body: &mut ExternalBody) {
-        let (manifest, findings) = match body {
+        let (equipment, manifest, findings) = match body {
             ExternalBody::Announce(announcement)
-            | ExternalBody::Document(DocumentCommand::Declare { announcement, .. }) => {
-                (&mut announcement.manifest, &mut announcement.findings)
-            }
+            | ExternalBody::Document(DocumentCommand::Declare { announcement, .. }) => (
+                &announcement.equipment,
+                &mut announcement.manifest,
+                &mut announcement.findings,
+            ),
             ExternalBody::Amend {
+                equipment,
                 declaration: Some(manifest),
                 findings,
                 ..
-            } => (manifest, findings),
+            } => (&*equipment, manifest, findings),
             _ => return,
         };
         if self.is_rule_active(Rule::BillsSpanContainers)
             && let Some(finding) = manifest.impossible_mass_finding()
+            // A retry of a request from before the upgrade must stay the same request.
+            && self.open_inspection(equipment).is_none_or(|case| !case.documents().any(|known| known.same_cargo(manifest)))
         {
             manifest.clear_masses();
             finding.add_to(findings);
@@ -109,12 +115,16 @@ impl Ledger {
         self.reconciliation.bills.visits[&no].loads.clone_from(&loads);
         for load in loads {
             // A container that has had several visits counts once.
-            let parts = BTreeMap::from_iter(self.reconciliation.bills.visits_of(&load.bill).filter_map(
-                |(no, visit)| {
-                    let part = visit.loads.iter().find(|other| other.shares_mass_with(&load))?;
-                    Some((visit.equipment.clone(), (no, part.at_least_g)))
-                },
-            ));
+            let parts = BTreeMap::from_iter(
+                self.reconciliation
+                    .bills
+                    .visits_of(&load.bill)
+                    .take(COMPARED_VISITS_MAX)
+                    .filter_map(|(no, visit)| {
+                        let part = visit.loads.iter().find(|other| other.shares_mass_with(&load))?;
+                        Some((visit.equipment.clone(), (no, part.at_least_g)))
+                    }),
+            );
             let loaded_g = parts.values().map(|(_, grams)| *grams).fold(0, u64::saturating_add);
             if loaded_g.saturating_sub(load.declared_g) > load.declared_g / 100 * TOLERANCE_PERCENT {
                 let (loaded_kg, declared_kg) = (loaded_g / 1_000, load.declared_g / 1_000);

@@ -26,6 +26,8 @@ const ENDED_VISIT_MS: u64 = 30 * DAY_MS;
 const RENEWAL_MS: u64 = 10 * DAY_MS;
 const CARGO_BYTES_MAX: u64 = 64 << 20;
 const DOCUMENTS_PER_BILL_MAX: usize = 1000;
+/// Limits the work for each container of a very large bill.
+pub(super) const COMPARED_VISITS_MAX: usize = 500;
 const ORIGINALS_MAX: usize = 64;
 
 /// The current version of one document's cargo for one bill.
@@ -276,8 +278,11 @@ impl Ledger {
 
     fn is_cargo_needed(&self, cargo: &BillCargo) -> bool {
         let age_ms = self.now.millis_since(cargo.received_at);
+        // A bill can be shipped in parts, but cargo that has left gives way when space runs short.
+        let has_space = self.reconciliation.bills.cargo_bytes < CARGO_BYTES_MAX / 2;
         age_ms < RENEWAL_MS
             || self.open_visits_with(cargo).next().is_some()
-            || (age_ms <= BILL_WAIT_DAYS * DAY_MS && self.ended_visits_for(cargo).is_empty())
+            || (age_ms <= BILL_WAIT_DAYS * DAY_MS
+                && ((has_space && cargo.has_unique_bill()) || self.ended_visits_for(cargo).is_empty()))
     }
 }

@@ -323,7 +323,14 @@ impl<'a> Measurements<'a> {
         if let Some(bound_kg) = weighing.within_bill_kg("bound_kg") {
             return match self.case.bill_overload() {
                 Some(finding) => check.with(CheckState::Failed, failure_detail(finding)),
-                None => check.with(CheckState::Passed, detail!("check-mass-within-bill", bound_kg)),
+                // The container's own part could be anything up to the total, so an excess cannot be ruled out.
+                None => Check {
+                    required: false,
+                    ..check.with(
+                        CheckState::NotMade(NotMadeReason::NotDeclared),
+                        detail!("check-mass-within-bill", bound_kg),
+                    )
+                },
             };
         }
         let manifest = &self.case.manifest;

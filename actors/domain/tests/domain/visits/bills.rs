@@ -1,6 +1,6 @@
 //! Tests masses and documents that belong to a whole bill of lading.
 
-use portcullis_domain::checks::{CheckKind, CheckState};
+use portcullis_domain::checks::{CheckKind, CheckState, NotMadeReason};
 use portcullis_domain::detail;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::{Modality, SampleFinding};
@@ -151,6 +151,25 @@ fn a_house_bill_for_a_departed_container_raises_the_late_alarm() {
 }
 
 #[test]
+fn a_later_part_of_a_bill_still_gets_the_house_bill() {
+    let (mut port, number) = (
+        port_without_scan_budget(Version::V7),
+        BillNo::new("LINE260001").unwrap(),
+    );
+    let mut cargo = house("H1", RIFLES, 12);
+    cargo.join_by_bill(number.clone());
+    send_for_bill(&mut port, cargo);
+    for (container, voyage) in [(CONTAINER, "1"), (CONTAINER_2, "2")] {
+        let mut master = manifest(voyage);
+        master.routing.bills[0].number = number.clone();
+        send(&mut port, container, master);
+        assert!(holds(&port, container, RIFLES));
+        port.depart(container).unwrap();
+        port.wait(14 * DAY_MS);
+    }
+}
+
+#[test]
 fn waiting_cargo_expires() {
     for (days, is_joined) in [(59, true), (71, false)] {
         let mut port = port_without_scan_budget(Version::V7);
@@ -238,7 +257,7 @@ fn weigh(port: &mut Port, container: &str, measured_kg: u64) -> Stage {
 #[test]
 fn the_loads_of_a_bill_may_be_uneven_but_not_exceed_it_together() {
     for (last_kg, stage, state) in [
-        (2_500, Stage::Released, CheckState::Passed),
+        (2_500, Stage::Released, CheckState::NotMade(NotMadeReason::NotDeclared)),
         (9_000, Stage::UnderReview, CheckState::Failed),
     ] {
         let mut port = port_with_weighbridge();

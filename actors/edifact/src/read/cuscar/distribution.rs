@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use portcullis_domain::detail;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::FindingCode;
-use portcullis_domain::manifest::{GOODS_ITEMS_MAX, GoodsItem};
+use portcullis_domain::manifest::{GOODS_ITEMS_MAX, GoodsItem, Party};
 use portcullis_domain::routing::BillNo;
 
 use super::{Consignment, ContainerLoad, Cuscar};
@@ -19,7 +19,7 @@ use crate::read::notes::Notes;
 use crate::read::parties::identity_text;
 use crate::read::references::References;
 
-/// The maximum number of unplaced goods items times the containers that get a copy of them.
+/// The maximum number of unplaced goods items times the containers of the message, up to which the items are copied.
 const UNPLACED_COPIES_MAX: usize = 10_000;
 
 impl ContainerLoad {
@@ -243,45 +243,38 @@ impl Cuscar {
         Ok(())
     }
 
-    /// Adds the goods that the header describes to every container with goods. A laden container without goods may
-    /// instead hold those of any unplaced consignment, so it gets them, their parties, and a finding for an officer.
+    /// Adds the goods that the header describes, and unplaced consignments. One with a bill is joined by the ledger, and
+    /// may otherwise be only in a laden container without goods. One without a bill may be in any laden container.
     pub(super) fn add_possible_goods(
         &mut self,
         loads: &mut [ContainerLoad],
         budget: &mut Budget,
     ) -> Result<(), ReadError> {
         let summary_items = self.summary.described_items();
-        let (mut items, mut parties) = (summary_items.clone(), Vec::new());
-        for consignment in self.consignments.iter().filter(|consignment| consignment.is_unplaced) {
-            parties.extend(consignment.parties.iter().chain(&consignment.remarks));
-            for goods in &consignment.goods {
-                parties.extend(&goods.remarks);
-                if items.len() <= GOODS_ITEMS_MAX {
-                    items.extend(goods.with_extra_items(goods.item.clone()));
-                }
-            }
-        }
-        for item in &mut items {
-            (item.gross_mass_g, item.net_mass_g, item.packages, item.amount) = (None, None, None, None);
-        }
-        let contradicts_empties = !summary_items.is_empty() && self.equipment.iter().all(|equipment| equipment.empty);
-        let mut candidates = Vec::new();
+        let unplaced = self.consignments.iter().filter(|consignment| consignment.is_unplaced);
+        let without_bill = unplaced.clone().filter(|consignment| !consignment.has_container());
+        let (beside_goods, alone) = (possible_cargo(without_bill, Some(0)), possible_cargo(unplaced, None));
+        let all_are_empty = self.equipment.iter().all(|equipment| equipment.empty);
+        let items_max = (UNPLACED_COPIES_MAX / loads.len().max(1)).min(GOODS_ITEMS_MAX / 2);
         for (equipment, load) in self.equipment.iter_mut().zip(loads) {
-            if !load.goods.is_empty() {
-                load.add(&summary_items, load.bills[0].clone(), budget)?;
-            } else if !items.is_empty() && equipment.joined_bill.is_none() && (!equipment.empty || contradicts_empties)
-            {
+            let has_goods = !load.goods.is_empty();
+            let is_candidate = equipment.joined_bill.is_none() && (has_goods || !equipment.empty);
+            let (items, parties) = if has_goods { &beside_goods } else { &alone };
+            let is_copied = items.len() <= items_max;
+            let lacks_summary = !has_goods && !summary_items.is_empty() && (is_candidate || all_are_empty);
+            if lacks_summary || (is_candidate && !items.is_empty() && !(has_goods && is_copied)) {
                 let detail = detail!("edifact-unplaced-goods-unscreened");
                 equipment.notes.add_finding(FindingCode::TextUnread, "GID", detail);
-                candidates.extend((!equipment.empty).then_some((equipment, load)));
             }
-        }
-        if items.len() <= GOODS_ITEMS_MAX / 2 && items.len() * candidates.len() <= UNPLACED_COPIES_MAX {
-            for (equipment, load) in candidates {
-                load.add(&items, None, budget)?;
-                // Without their bills, the copies take no part in a shared mass.
-                load.bills.clear();
-                for party in &parties {
+            if has_goods {
+                load.add(&summary_items, load.bills[0].clone(), budget)?;
+            }
+            if is_candidate && is_copied {
+                // The copies have no entry in `bills`, and so take no part in a shared mass.
+                let own_count = load.bills.len();
+                load.add(items, None, budget)?;
+                load.bills.truncate(own_count);
+                for party in parties {
                     budget
                         .manifest_bytes
                         .add(ENTRY_OVERHEAD_BYTES + identity_text(party).len())?;
@@ -291,4 +284,29 @@ impl Cuscar {
         }
         Ok(())
     }
+}
+
+/// Returns the parties of `consignments`, and their goods with `gross_mass_g` in place of all quantities.
+fn possible_cargo<'a>(
+    consignments: impl Iterator<Item = &'a Consignment>,
+    gross_mass_g: Option<u64>,
+) -> (Vec<GoodsItem>, Vec<&'a Party>) {
+    let (mut items, mut parties) = (Vec::new(), Vec::new());
+    for consignment in consignments {
+        parties.extend(consignment.parties.iter().chain(&consignment.remarks));
+        for goods in &consignment.goods {
+            parties.extend(&goods.remarks);
+            if items.len() <= GOODS_ITEMS_MAX {
+                let item = GoodsItem {
+                    gross_mass_g,
+                    net_mass_g: None,
+                    packages: None,
+                    amount: None,
+                    ..goods.item.clone()
+                };
+                items.extend(goods.with_extra_items(item));
+            }
+        }
+    }
+    (items, parties)
 }

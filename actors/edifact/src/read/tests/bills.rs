@@ -147,10 +147,30 @@ fn goods_without_a_container_count_for_those_of_their_bill() {
 
 #[test]
 fn an_unplaced_consignment_counts_for_laden_containers_without_goods() {
-    let found = items("CUSCAR", &format!("{TEA}CNI+2'LOC+11+DEHAM'NAD+CN+++ONE'{RIFLES}"));
-    assert_eq!(Vec::from_iter(found.iter().map(goods_text)), ["Tea", "Rifles"]);
-    assert_eq!([&masses(&found), &parties(&found[1])[0]], ["1000 ?", "Consignee ONE"]);
+    let found = items(
+        "CUSCAR",
+        &format!("{TEA}CNI+2+EXL200'LOC+11+DEHAM'NAD+CN+++ONE'{RIFLES}"),
+    );
+    assert_eq!(
+        Vec::from_iter(found.iter().map(goods_text)),
+        ["Tea", "Rifles", "Rifles"]
+    );
+    assert_eq!(
+        [&masses(&found), &parties(&found[1])[0]],
+        ["1000 ? 9000", "Consignee ONE"]
+    );
     assert!(has_unread(&found[1].findings) && !has_unread(&found[0].findings));
+}
+
+#[test]
+fn a_consignment_without_container_or_bill_counts_for_every_laden_container() {
+    let found = items("CUSCAR", &format!("EQD+CN+B2++++4'{TEA}CNI+2'NAD+CN+++ONE'{RIFLES}"));
+    assert_eq!(Vec::from_iter(found.iter().map(goods_text)), ["Tea|Rifles", ""]);
+    assert_eq!([&masses(&found), &parties(&found[0])[0]], ["1000 ?", "Consignee ONE"]);
+    assert!(found.iter().all(|item| item.findings.is_empty()));
+    assert!(has_unread(
+        &items("CUSCAR", &format!("{TEA}CNI+2'{}", RIFLES.repeat(500)))[0].findings
+    ));
 }
 
 #[test]

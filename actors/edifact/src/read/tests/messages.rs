@@ -84,7 +84,7 @@ fn container_combines_its_consignments_and_split_goods_use_only_per_container_ma
          CNI+1'RFF+BM:1'NAD+CN+++ONE'GID+1'FTX+AAA+++TEA'MEA+AAE+G+KGM:900'SGP+A1'SGP+B2'\
          GID+2'FTX+AAA+++RICE'MEA+AAE+G+KGM:30'SGP+A1'MEA+AAE+G+KGM:10'SGP+B2'MEA+AAE+G+KGM:20'\
          RFF+BM:2'NAD+CN+++TWO'GID+1'FTX+AAA+++SALT'MEA+WT++LBR:1000'SGP+b 2'\
-         CNI+2'NAD+CN+++THREE'GID+1'FTX+AAA+++A CRANE'",
+         CNI+2+EXL300'NAD+CN+++THREE'GID+1'FTX+AAA+++A CRANE'",
     );
     assert_eq!(goods(&message.items[0]), [("TEA", None), ("RICE", Some(10))]);
     assert_eq!(
@@ -97,11 +97,7 @@ fn container_combines_its_consignments_and_split_goods_use_only_per_container_ma
         [(PartyRole::Consignee, "ONE"), (PartyRole::Consignee, "TWO")]
     );
     assert_eq!(finding_codes(&message.items[0].findings), ["SHARED_MANIFEST SGP"]);
-    assert_eq!(
-        finding_codes(&message.findings),
-        ["ELEMENT_UNUSED GID"],
-        "the crane is in no container"
-    );
+    assert!(message.items[2].equipment.is_for_bill(), "the crane is in no container");
 }
 
 #[test]

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use portcullis_documents::container_list::{Mapping, header_key, preview_columns};
 use portcullis_documents::table::Locale;
+use portcullis_documents::unread::is_prose;
 use portcullis_domain::command::{DocumentCommand, ExternalBody};
 use portcullis_domain::id::Digest;
 use portcullis_domain::ledger::Ledger;
@@ -16,6 +17,17 @@ use tonic::Status;
 
 use crate::services::targeting::invalid;
 use crate::services::{Core, RpcContext};
+
+/// Meanings that accept a word as a code, without screening it as goods or a party.
+const CODE_MEANINGS: [&str; 7] = [
+    "seal",
+    "reference",
+    "bill of lading",
+    "house bill",
+    "voyage",
+    "size type",
+    "IMO number",
+];
 
 /// Adds a list's columns, and the mapping that the remembered meanings and `choices` give, to `response`.
 pub(super) fn choose_columns(
@@ -33,7 +45,8 @@ pub(super) fn choose_columns(
         let key = Digest::of(format!("{}\n{scope}", header_key(&column.name)).as_bytes());
         let remembered = ledger.column_choice(&key);
         let choice = choices.get(&key).map_or(remembered, Option::as_deref);
-        let limits_screening = |choice| choice != column.meaning && (choice == "ignore" || column.is_screened);
+        let hides_text = |choice| choice == "ignore" || (CODE_MEANINGS.contains(&choice) && is_prose(&column.sample));
+        let limits_screening = |choice| choice != column.meaning && (column.is_screened || hides_text(choice));
         response.columns.push(pb::PreviewedColumn {
             key: key.to_string(),
             limits_screening: choice.is_some_and(limits_screening),
