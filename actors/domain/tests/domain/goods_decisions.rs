@@ -157,6 +157,7 @@ fn an_amendment_cannot_hide_other_goods_among_stock_phrases() {
     for (first, amended) in [
         ("TOYS", "TOYS NO WOOD PACKING RIFLES"),
         ("TOYS", "TOYS AK47"),
+        ("TOYS HS CODE 950300", "TOYS AND RIFLES HS CODE 950300"),
         ("TOYS, NO BATTERIES", "TOYS, BATTERIES"),
         ("CIGARETTES", "FREIGHT PREPAID"),
         ("20 PALLETS", "20 PALLETS CIGARETTES"),

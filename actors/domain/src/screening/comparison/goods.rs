@@ -55,6 +55,7 @@ pub(super) fn worst_difference(
     let mut typo_budget = 0..TYPOS_MAX;
     let mut classify = |item: &GoodsItem| {
         let code = item.commodity_code.as_str();
+        let mut code_difference = None;
         if !code.is_empty() && !codes.is_empty() {
             let is_loose =
                 strictness == Strictness::Loose && !SENSITIVE_CHAPTERS.iter().any(|chapter| code.starts_with(chapter));
@@ -63,7 +64,11 @@ pub(super) fn worst_difference(
             } else {
                 Difference::Goods
             };
-            return (!matches_known_code(code, usize::MAX)).then_some(kind);
+            code_difference = (!matches_known_code(code, usize::MAX)).then_some(kind);
+            // A code that is left in a revised description does not vouch for the new words beside it.
+            if kind == Difference::Goods || strictness != Strictness::Strict || !reading.has_code_in_text(item) {
+                return code_difference;
+            }
         }
         let (shared, unknown): (Vec<_>, Vec<_>) = reading
             .words_like(item, &known_words)
@@ -73,7 +78,7 @@ pub(super) fn worst_difference(
             word.bytes().all(|byte| byte.is_ascii_digit())
                 || (typo_budget.next().is_some() && vocabulary.iter().any(|known| is_misspelling_of(word, known)))
         };
-        match strictness {
+        let word_difference = match strictness {
             Strictness::CodesOnly => None,
             _ if vocabulary.is_empty() || (shared.is_empty() && unknown.is_empty()) => {
                 (strictness == Strictness::Loose && !code.is_empty()).then_some(Difference::Goods)
@@ -87,7 +92,8 @@ pub(super) fn worst_difference(
             }
             _ if unknown.iter().all(&mut is_typo) => Some(Difference::Correction),
             _ => Some(Difference::Goods),
-        }
+        };
+        word_difference.max(code_difference)
     };
     let differences = Vec::from_iter(new.goods.iter().filter_map(|item| Some((classify(item)?, item))));
     let (worst, first) = *differences.iter().rev().max_by_key(|(kind, _)| *kind)?;
