@@ -3,6 +3,7 @@
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::manifest::PartyRole;
 use portcullis_domain::routing::{Bill, Direction};
+use unicode_normalization::UnicodeNormalization as _;
 use unicode_normalization::char::is_combining_mark;
 
 use super::columns::{Column, contains_word, parse_mass_unit};
@@ -88,6 +89,8 @@ pub(super) fn parse_same_as_role(text: &str, column: Column) -> Option<PartyRole
 
 /// Returns whether a number or code cell contains words that may identify a party or goods. False for `INV 2027-1`.
 pub(super) fn has_prose(text: &str) -> bool {
+    // A decomposed accent would split its word.
+    let text = &String::from_iter(text.nfc());
     let has_number = text.bytes().filter(u8::is_ascii_digit).count() >= 3;
     let mut words = text.split(|c: char| !c.is_alphanumeric()).filter(|word| {
         Relevance::of_unknown_field(word) == Relevance::Text
@@ -140,6 +143,7 @@ pub(super) fn mentions_total(text: &str) -> bool {
 
 /// Counts the words with at least three letters and no digits. A code has at most one such word.
 pub(super) fn count_long_words(text: &str) -> usize {
+    let text = String::from_iter(text.nfc());
     let words = text.split(|c: char| !c.is_alphanumeric());
     words
         .filter(|word| word.len() >= 3 && word.chars().all(char::is_alphabetic))
