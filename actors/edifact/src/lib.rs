@@ -6,7 +6,6 @@
 
 mod compat;
 mod error;
-mod format;
 mod interchange;
 mod layout;
 mod limits;
@@ -16,13 +15,13 @@ mod syntax;
 mod write;
 
 pub use error::ReadError;
-pub use format::Format;
 pub use interchange::{
     Action, Address, DateTime, Envelope, GateMove, Interchange, Item, Locode, Message, MessageFunction, MessageType,
     ReadOptions, ScreeningText, SkipReason, SkippedEquipment,
 };
 pub use layout::{Layout, LayoutError};
 pub use limits::{BYTES_MAX, CONTAINERS_MAX};
+pub use read::format::Format;
 pub use read::quote::{Quote, quote};
 pub use read::{
     Receipt, StructuredError, is_interchange, is_test, read, read_envelope, read_receipt, read_rejections,

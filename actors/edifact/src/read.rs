@@ -9,6 +9,7 @@
 mod cuscar;
 mod equipment;
 mod fields;
+pub(crate) mod format;
 mod goods;
 mod header;
 mod lists;
@@ -58,7 +59,7 @@ pub struct Receipt {
 }
 
 enum Body {
-    Cuscar(Cuscar),
+    Cuscar(Box<Cuscar>),
     List(Box<EquipmentList>),
     /// An unsupported message type. Only its container numbers are recorded.
     Other,
@@ -506,7 +507,7 @@ impl Reader<'_> {
             header.notes.merge_references(&notes.references, &mut self.budget)?;
         }
         let body = match header.message.message_type {
-            MessageType::Cuscar => Body::Cuscar(Cuscar::default()),
+            MessageType::Cuscar => Body::Cuscar(Box::default()),
             MessageType::Other => Body::Other,
             _ => Body::List(Box::default()),
         };

@@ -11,8 +11,8 @@ use portcullis_domain::version::Version;
 use crate::files::render;
 use crate::mishap::{Mishap, Source};
 use crate::oracle::{Judgement, Oracle, Unnoticeable, Violation};
-use crate::paperwork::{Format, Habit};
 use crate::run::{Run, Runner};
+use crate::story::paperwork::{Format, Habit};
 use crate::story::{Feature, SUSPECT, Story, Truck, YARD, container_number};
 use crate::traffic::Traffic;
 

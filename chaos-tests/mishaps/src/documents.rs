@@ -2,9 +2,8 @@
 
 use encoding_rs::{WINDOWS_1252, WINDOWS_1256};
 
-use crate::files::{GOODS_KG, HELD_BILL, LISTED_PARTY, TARGETED_COUNTRY};
-use crate::paperwork::{Format, Habit, Language, Paper};
-use crate::story::{Cargo, SUSPECT, Story, container_number};
+use crate::story::paperwork::{Format, Habit, Language, Paper};
+use crate::story::{Cargo, GOODS_KG, HELD_BILL, LISTED_PARTY, SUSPECT, Story, TARGETED_COUNTRY, container_number};
 use crate::traffic::Record;
 
 pub(crate) const TARGETED_CODE: &str = "240220";

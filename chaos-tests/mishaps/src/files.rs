@@ -10,15 +10,13 @@ use portcullis_command::time::format_rfc3339;
 
 use crate::images::Images;
 use crate::mishap::{DeviceFault, Field, FieldFault, FileFault, Mishap, Source, TruckFault};
-use crate::paperwork::Habit;
-use crate::story::{Cargo, Feature, Story, YARD, container_number};
+use crate::story::paperwork::Habit;
+use crate::story::{
+    Cargo, Feature, GOODS_KG, HELD_BILL, LISTED_PARTY, Story, TARGETED_COUNTRY, YARD, container_number,
+};
 use crate::traffic::{Record, Traffic};
 use crate::{documents, portal};
 
-pub(crate) const LISTED_PARTY: &str = "Zarvenko Shipping LLC";
-pub(crate) const HELD_BILL: &str = "EXLU77120458";
-pub(crate) const TARGETED_COUNTRY: &str = "ID";
-pub(crate) const GOODS_KG: usize = 12_000;
 const LIST_HEADER: &str =
     "Container,Dispatch country,Size type,Full/empty,Goods,HS code,Gross mass (kg),Consignee,Bill of lading\n";
 const EXCESS_KG: usize = 9_000;

@@ -5,7 +5,7 @@ use std::fmt;
 
 use crate::mishap::FieldFault::{Coarse, Missing, Unreadable, Wrong};
 use crate::mishap::{DeviceFault, Field, Mishap, Source, TruckFault};
-use crate::paperwork::{Habit, Paper};
+use crate::story::paperwork::{Habit, Paper};
 use crate::story::{CLEAR_GAP_S, Cargo, Feature, Story, Truck, YARD};
 use crate::traffic::{Record, TRIAL_LANE, Traffic};
 

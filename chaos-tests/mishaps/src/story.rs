@@ -1,13 +1,19 @@
 //! A port with known truth, its trucks and their mishaps. Draws stories from seeds, and simplifies them.
 
+pub(crate) mod paperwork;
+
 use std::collections::BTreeSet;
 use std::fmt;
 
 use portcullis_scans::noise::SeededRng;
 
+use self::paperwork::{Format, Habit};
 use crate::mishap::{Field, FileFault, Mishap, Source, TruckFault};
-use crate::paperwork::{Format, Habit};
 
+pub(crate) const LISTED_PARTY: &str = "Zarvenko Shipping LLC";
+pub(crate) const HELD_BILL: &str = "EXLU77120458";
+pub(crate) const TARGETED_COUNTRY: &str = "ID";
+pub(crate) const GOODS_KG: usize = 12_000;
 /// 2026-03-02T03:00:00Z, when the documents arrive.
 pub(crate) const START_MS: u64 = 1_772_420_400_000;
 /// The id of the truck with the threat.

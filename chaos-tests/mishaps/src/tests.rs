@@ -4,8 +4,8 @@ use portcullis_domain::version::Version;
 
 use crate::mishap::{DeviceFault, FileFault, Mishap, Source, TruckFault};
 use crate::oracle::Violation;
-use crate::paperwork::{Format, Habit};
 use crate::run::Runner;
+use crate::story::paperwork::{Format, Habit};
 use crate::story::{Cargo, Feature, SUSPECT, Story, Truck, container_number};
 use crate::{Campaign, compare_transports, measure_workload};
 

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use crate::mishap::{DeviceFault, Field, FieldFault, FileFault, Mishap, Source, TruckFault};
-use crate::paperwork::Paper;
+use crate::story::paperwork::Paper;
 use crate::story::{Feature, Story, Truck, YARD};
 
 pub(crate) const TRIAL_LANE: u32 = 2;

@@ -477,6 +477,8 @@ mod tests {
             "recovery_confirmed",
             "air_measured",
             "job_changed",
+            "bill_cargo_recorded",
+            "columns_remembered",
         ];
         for event in samples::events()
             .iter()

@@ -25,7 +25,7 @@ use portcullis_domain::routing::{Bill, BillNo, Direction};
 use portcullis_domain::text::Text;
 
 use self::masses::TotalMasses;
-use self::subgroup::{Stage, Subgroup};
+use self::subgroup::{Carriage, Subgroup};
 use super::equipment::Equipment;
 use super::goods::{Goods, Placement, sum_if_known};
 use super::header::Header;
@@ -254,7 +254,7 @@ impl Cuscar {
     }
 
     /// Processes a place of loading or discharge that must not replace that of the sea leg.
-    fn process_other_leg(&mut self, loc: &Segment<'_>, stage: Stage, header: &mut Header<'_>) {
+    fn process_other_leg(&mut self, loc: &Segment<'_>, stage: Carriage, header: &mut Header<'_>) {
         let (route, itinerary) = match (self.group, self.consignments.last_mut()) {
             (SegmentGroup::Equipment(index), _) => {
                 let equipment = &mut self.equipment[index];
@@ -265,9 +265,9 @@ impl Cuscar {
         };
         itinerary.process_other_leg(loc, header.ports);
         match stage {
-            Stage::PreCarriage => route.process_pre_carriage(loc),
-            Stage::MainCarriage => route.fill_gap(loc),
-            Stage::OnCarriage => {}
+            Carriage::Pre => route.process_pre_carriage(loc),
+            Carriage::Main => route.fill_gap(loc),
+            Carriage::On => {}
         }
     }
 

@@ -12,7 +12,7 @@ use super::cuscar::structured::parse;
 use super::notes::Notes;
 use super::segment::truncate_chars;
 use super::text;
-use crate::format::Format;
+use crate::read::format::Format;
 
 const PASSAGES_MAX: usize = 20;
 const QUOTE_CHARS_MAX: usize = 12_000;

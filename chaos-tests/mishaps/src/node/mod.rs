@@ -28,8 +28,8 @@ use portcullis_wire::scan::{ScanSalts, Submission};
 
 use self::setup::TERMINAL;
 pub(crate) use self::setup::sensor_of;
-use crate::files::LISTED_PARTY;
 use crate::interpreter::{Interpreter, interpreted_files};
+use crate::story::LISTED_PARTY;
 use crate::story::Story;
 
 /// Replaces the random salts of names, so that a seed always gives the same run.

@@ -21,9 +21,8 @@ use portcullis_domain::visit::{Agency, StopKey, StopTarget};
 use portcullis_driver::{LedgerDriver, build};
 
 use crate::documents::{TARGETED_CODE, TARGETED_WORD};
-use crate::files::{HELD_BILL, TARGETED_COUNTRY};
 use crate::mishap::Source;
-use crate::story::{Feature, START_MS, Story};
+use crate::story::{Feature, HELD_BILL, START_MS, Story, TARGETED_COUNTRY};
 use crate::traffic::TRIAL_LANE;
 
 pub(super) const TERMINAL: &str = "east";

@@ -11,7 +11,6 @@ use super::declarations::apply_revision;
 use crate::base::finding::{Finding, FindingCode, is_exercise};
 use crate::base::id::{InspectionNo, TerminalId};
 use crate::base::refusal::{Refusal, RefusalReason};
-use crate::base::version::Rule;
 use crate::freight::amendment::Amendment;
 use crate::freight::consignments::without_consignments;
 use crate::freight::document::DocumentKind;
@@ -85,7 +84,7 @@ impl Ledger {
     }
 
     pub(super) fn is_about_bill_cargo(&self, command: &DocumentCommand) -> bool {
-        self.is_rule_active(Rule::BillsSpanContainers)
+        self.legacy_ignore_bills().is_none()
             && match command {
                 DocumentCommand::Declare { announcement, .. } => {
                     announcement.equipment.is_for_bill() && announcement.manifest.joined_bill().is_some()

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use super::bills::COMPARED_VISITS_MAX;
 use crate::base::codec::canonical;
 use crate::base::id::InspectionNo;
-use crate::base::version::Rule;
 use crate::freight::declarations::TARE_ALLOWANCE_G;
 use crate::freight::routing::{BillNo, VesselCall};
 use crate::ledger::Ledger;
@@ -93,7 +92,7 @@ impl Ledger {
             } => (&*equipment, manifest, findings),
             _ => return,
         };
-        if self.is_rule_active(Rule::BillsSpanContainers)
+        if self.legacy_ignore_bills().is_none()
             && let Some(finding) = manifest.impossible_mass_finding()
             // A retry of a request from before the upgrade must stay the same request.
             && self.open_inspection(equipment).is_none_or(|case| !case.documents().any(|known| known.same_cargo(manifest)))

@@ -10,7 +10,6 @@ use crate::base::codec::{canonical, to_bytes};
 use crate::base::finding::Finding;
 use crate::base::id::{Digest, EntryNo, InspectionNo, Timestamp};
 use crate::base::text::Text;
-use crate::base::version::Rule;
 use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::manifest::{Announcement, Personal};
@@ -216,7 +215,7 @@ impl Ledger {
 
     /// Registers the bills in a visit's documents.
     pub(in crate::ledger) fn register_bills(&mut self, no: InspectionNo) {
-        if self.is_rule_active(Rule::BillsSpanContainers) {
+        if self.legacy_ignore_bills().is_none() {
             self.expire_bills();
             if let Some(case) = self.cases.get(no) {
                 self.reconciliation.bills.add_visit(case);

@@ -13,7 +13,7 @@ pub(super) enum Subgroup {
     /// The transport (TDT) that the manifest is about.
     MainLeg,
     /// Any other transport.
-    OtherLeg { stage: Stage, by_water: bool },
+    OtherLeg { stage: Carriage, by_water: bool },
     /// Terms of delivery, a government's requirements, charges, or a party.
     Terms,
     /// Some of the packages.
@@ -25,10 +25,10 @@ pub(super) enum Subgroup {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Stage {
-    PreCarriage,
-    MainCarriage,
-    OnCarriage,
+pub(super) enum Carriage {
+    Pre,
+    Main,
+    On,
 }
 
 impl Subgroup {
@@ -56,9 +56,9 @@ impl Subgroup {
     fn of_transport(tdt: &Segment<'_>, group: SegmentGroup, header: &Header<'_>) -> Self {
         let (code, voyage) = (tdt.peek(0, 0), tdt.peek(1, 0));
         let stage = match code {
-            "10" => Stage::PreCarriage,
-            "1" | "30" => Stage::OnCarriage,
-            _ => Stage::MainCarriage,
+            "10" => Carriage::Pre,
+            "1" | "30" => Carriage::On,
+            _ => Carriage::Main,
         };
         let is_manifested_voyage =
             header
@@ -67,7 +67,7 @@ impl Subgroup {
                     true => code == "20",
                     false => call.voyage.eq_ignore_ascii_case(voyage),
                 });
-        if stage == Stage::MainCarriage && (group == SegmentGroup::Header || is_manifested_voyage) {
+        if stage == Carriage::Main && (group == SegmentGroup::Header || is_manifested_voyage) {
             return Self::MainLeg;
         }
         // Only transport by land counts as personal data.
@@ -78,7 +78,7 @@ impl Subgroup {
     }
 
     /// If `loc` is a place of loading or discharge that is not the sea leg's, returns the stage that it belongs to.
-    pub(super) fn other_stage(self, loc: &Segment<'_>, ports: LocalPorts<'_>) -> Option<Stage> {
+    pub(super) fn other_stage(self, loc: &Segment<'_>, ports: LocalPorts<'_>) -> Option<Carriage> {
         let is_discharge = match (loc.tag(), loc.peek(0, 0)) {
             ("LOC", "11" | "12") => true,
             ("LOC", "5" | "6" | "9") => false,
@@ -87,10 +87,10 @@ impl Subgroup {
         match self {
             Self::OtherLeg { stage, by_water } => {
                 // A feeder's pre-carriage from here is an export, and its on-carriage to here an import.
-                let is_outer_end = is_discharge != (stage == Stage::PreCarriage);
+                let is_outer_end = is_discharge != (stage == Carriage::Pre);
                 (!(by_water && is_outer_end && ports.is_local(&loc.place()))).then_some(stage)
             }
-            Self::Terms => Some(Stage::MainCarriage),
+            Self::Terms => Some(Carriage::Main),
             _ => None,
         }
     }
