@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use maud::{Markup, html};
+use portcullis_domain::manifest::Manifest;
 use portcullis_proto::v1 as pb;
 
 use crate::evidence::findings;
@@ -91,7 +92,10 @@ pub(crate) fn details(case: &pb::Inspection) -> Markup {
     let facts = [
         (say!("declaration-reference"), reference.unwrap_or_default()),
         (say!("announced-by"), case.source.clone()),
-        (say!("size-and-type"), manifest.size_type.clone()),
+        (
+            say!("size-and-type"),
+            Manifest::size_label(&manifest.size_type).to_owned(),
+        ),
         (say!("gross"), kilograms(manifest.gross_mass_g)),
         (say!("dispatched-from"), manifest.dispatch_country.clone()),
         (say!("seal"), manifest.seals.join(", ")),

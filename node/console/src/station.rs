@@ -1,6 +1,7 @@
 //! The analyst's workstation: a full-window scan next to the declared goods and the verdict form.
 
 use maud::{Markup, html};
+use portcullis_domain::manifest::Manifest;
 use portcullis_proto::v1 as pb;
 use tonic::Status;
 
@@ -97,7 +98,7 @@ pub(crate) fn heading(case: &pb::Inspection, scans: &[MarkedScan<'_>]) -> Markup
     html! {
         h1 { (container_number(&case.equipment_id)) }
         p.m {
-            @if !size.is_empty() { (size) " · " } (case.terminal)
+            @if !size.is_empty() { (Manifest::size_label(size)) " · " } (case.terminal)
             @if let Some(scan) = scans.first() { " · " (full_timestamp(scan.evidence.captured_at_ms)) }
         }
         @if let Some(hint) = scans.iter().find_map(|scan| shared_image_hint(scan.evidence)) { p.caution { (hint) } }

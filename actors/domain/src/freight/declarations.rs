@@ -27,6 +27,13 @@ pub(crate) fn merge_declarations(declarations: &[PackedManifest]) -> PackedManif
         return only.clone();
     }
     let mut merged = merge_kinds(declarations);
+    // A full size and type code, even a plan's, replaces a bare length.
+    if merged.size_type.len() == 1 && declarations.iter().any(|document| document.has_bare_length()) {
+        let coded = declarations.iter().filter(|document| document.size_type.len() > 1);
+        if let Some(document) = coded.min_by_key(|document| DocumentKind::of(document) == DocumentKind::Plan) {
+            merged.size_type = document.size_type.clone();
+        }
+    }
     // A joined copy does not say how much of its cargo is in this container.
     if let Some(own) = without_joined(declarations) {
         merged.gross_mass_g = merge_declarations(&own).declared_mass_g();
@@ -411,6 +418,30 @@ mod tests {
                 })
                 .collect(),
             ..Manifest::default()
+        }
+    }
+
+    #[test]
+    fn a_full_size_code_replaces_a_bare_length() {
+        let sized = |format: &str, size: &str| {
+            PackedManifest::from(Manifest {
+                size_type: size.into(),
+                document: Some(crate::freight::manifest::Document {
+                    digest: crate::base::id::Digest::of(b""),
+                    format: format.into(),
+                    reference: None,
+                }),
+                ..manifest(&[("0901", 1_300)])
+            })
+        };
+        for (format, size, planned, expected) in [
+            ("edifact/cuscar/95B", "2", "22R1", "22R1"),
+            ("edifact/cuscar/95B", "L", "45G1", "45G1"),
+            ("edifact/cuscar/95B", "2", "", "20 ft"),
+            ("edifact/cuscar/95B", "22G1", "22R1", "22G1"),
+        ] {
+            let merged = merge_declarations(&[sized("edifact/baplie/95B", planned), sized(format, size)]);
+            assert_eq!(Manifest::size_label(&merged.size_type), expected);
         }
     }
 

@@ -237,7 +237,7 @@ pub struct Manifest {
     pub gross_mass_g: Option<u64>,
     /// Declared mass of the empty container, in grams.
     pub tare_mass_g: Option<u64>,
-    /// ISO 6346 size and type, such as `45G1`, empty if unknown.
+    /// ISO 6346 size and type, such as `45G1`, empty if unknown. A single character is the code of the length.
     pub size_type: Text,
     /// Whether the container is declared empty.
     pub empty: bool,
@@ -291,6 +291,25 @@ impl Canonical for Manifest {
 }
 
 impl Manifest {
+    /// Returns whether a carrier's document or a list states only the container's length. These are stored from cluster
+    /// version 7, whereas a declaration's code has always been stored as written.
+    pub fn has_bare_length(&self) -> bool {
+        use crate::freight::document::DocumentKind;
+        self.size_type.len() == 1 && DocumentKind::of(self) != DocumentKind::Declaration
+    }
+
+    /// Returns a size and type code for display, with a bare length in feet.
+    pub fn size_label(size_type: &str) -> &str {
+        match size_type {
+            "1" => "10 ft",
+            "2" => "20 ft",
+            "3" => "30 ft",
+            "4" => "40 ft",
+            "L" => "45 ft",
+            code => code,
+        }
+    }
+
     /// Returns the declared mass of the goods in grams: the stated total, or else the sum of the items if every item
     /// has a mass.
     pub fn declared_mass_g(&self) -> Option<u64> {

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use maud::{Markup, html};
+use portcullis_domain::manifest::Manifest;
 use portcullis_proto::v1 as pb;
 
 use crate::api_client::ApiClient;
@@ -87,7 +88,9 @@ fn declaration_section(case: &pb::Inspection, manifest: &pb::Manifest) -> Markup
             header { h2 { (say!("declared")) } }
             dl.kv {
                 dt { (say!("exams-terminal")) } dd { (case.terminal) }
-                @if !manifest.size_type.is_empty() { dt { (say!("exams-size")) } dd { (manifest.size_type) } }
+                @if !manifest.size_type.is_empty() {
+                    dt { (say!("exams-size")) } dd { (Manifest::size_label(&manifest.size_type)) }
+                }
                 dt { (say!("exams-seals")) }
                 dd { @if manifest.seals.is_empty() { (say!("exams-no-seal")) } @else { (manifest.seals.join(", ")) } }
                 @if manifest.empty { dt { (say!("find-goods")) } dd { (say!("exams-empty")) } }

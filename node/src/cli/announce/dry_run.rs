@@ -358,7 +358,7 @@ impl Entry {
                 "container",
                 join_non_empty([
                     self.id.clone(),
-                    manifest.size_type.to_string(),
+                    Manifest::size_label(&manifest.size_type).to_owned(),
                     state.map_or("", |value| value.1).to_owned(),
                 ]),
             ),

@@ -171,7 +171,10 @@ fn render_header(inspection: &v1::Inspection, trace_id: &str, layout: Layout) ->
         ("document", document.unwrap_or_default()),
         ("officers", officer_status(inspection)),
         ("trace", trace_id.to_owned()),
-        ("size and type", manifest.size_type),
+        (
+            "size and type",
+            portcullis_domain::manifest::Manifest::size_label(&manifest.size_type).to_owned(),
+        ),
         (
             "declared mass",
             manifest.gross_mass_g.map(format_kilograms).unwrap_or_default(),

@@ -29,6 +29,10 @@ pub(super) fn prepare(item: &mut Item, cluster_version: u32, is_exercise: bool) 
         add_findings(&mut result.findings, std::slice::from_ref(&finding));
         finding.add_to(&mut announcement.findings);
     }
+    // Nodes of earlier releases would merge a bare length differently.
+    if !is_active && manifest.has_bare_length() {
+        manifest.size_type = "".into();
+    }
     let Some(bill) = manifest.joined_bill() else { return };
     // With the colon, the label cannot be taken for a container number.
     result.equipment_id = format!("bill: {bill}");
