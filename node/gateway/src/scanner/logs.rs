@@ -21,7 +21,7 @@ use portcullis_command::time;
 use portcullis_domain::scan::FileKind;
 use portcullis_scans::record::{LOG_HEAD_BYTES, LogReader, LogRecord, glob_matches, kind_from_extension};
 
-use self::batch::Batch;
+use self::batch::{Batch, too_many_rows};
 use self::zeros::ZeroRuns;
 use super::device_clock::Stamp;
 use super::groups::{LogPart, ScanGroup};
@@ -84,6 +84,8 @@ struct Tail {
     is_cut_short: bool,
     /// Since when a part of the log has been unreadable, and whether that was reported.
     damage: Option<(Instant, bool)>,
+    /// The file version that had too many rows, and the folder's backlog at that time.
+    refused: Option<(Fingerprint, usize)>,
 }
 
 fn may_be_log(entry: &Entry) -> bool {
@@ -194,6 +196,7 @@ impl Tail {
             workbook_problem: None,
             is_cut_short: false,
             damage: replaced.and_then(|tail| tail.damage),
+            refused: None,
         }))
     }
 
@@ -235,6 +238,9 @@ impl Tail {
             );
             return Err(io::Error::other(reason));
         }
+        if self.reader.is_table() && !self.is_workbook {
+            batch.check_length(content(file, entry, self.offset)?)?;
+        }
         let new_edges = edges(file, self.start, entry.size)?;
         let mut content: Box<dyn Read> = match self.is_workbook {
             true => Box::new(io::Cursor::new(self.workbook_text(file, entry)?)),
@@ -253,7 +259,9 @@ impl Tail {
             }
             self.offset += chunk.len() as u64;
             if self.reader.is_table() {
-                batch.add_rows(self.reader.take_records(entry.modified_ms))?;
+                let added = batch.add_rows(self.reader.take_records(entry.modified_ms));
+                self.refused = added.is_err().then_some((entry.fingerprint, batch.backlog));
+                added?;
             }
         }
         self.is_cut_short |= is_compressed(entry) && self.offset >= UNREAD_BYTES_MAX;
@@ -303,7 +311,7 @@ impl Logs {
         if is_restored {
             // Forces a read from the start. The tail stays, because a rotated table has no header of its own.
             for tail in self.tails.values_mut() {
-                (tail.fingerprint, tail.edges) = Default::default();
+                (tail.fingerprint, tail.edges, tail.refused) = Default::default();
             }
         }
         let stale = self
@@ -356,6 +364,11 @@ impl Logs {
     fn read(&mut self, entry: &Entry, scanner: &Scanner, journal: Option<&Journal>) -> io::Result<()> {
         let Some(file) = entry.open()? else { return Ok(()) };
         let name = &entry.name;
+        // Parsing a refused table on every poll would delay the folder's other files.
+        let refused = self.tails.get(name).and_then(|tail| tail.refused);
+        if refused.is_some_and(|(version, backlog)| version == entry.fingerprint && backlog <= self.undelivered.len()) {
+            return Err(too_many_rows());
+        }
         let has_grown = self
             .tails
             .get(name)

@@ -1,6 +1,6 @@
 //! Collects the records of one read of a log in bounded memory, by dropping an archive's rows while it is read.
 
-use std::io;
+use std::io::{self, BufReader, Read};
 
 use portcullis_scans::record::LogRecord;
 
@@ -12,6 +12,8 @@ const OLD_ROWS_MAX: usize = 50_000;
 const APPENDED_OLD_ROWS_MAX: usize = 1_000;
 /// Limits the rows of a folder that await delivery.
 const UNDELIVERED_ROWS_MAX: usize = 100_000;
+/// Leaves room for lines that are no records, such as titles and totals.
+const LINES_MAX: usize = UNDELIVERED_ROWS_MAX + UNDELIVERED_ROWS_MAX / 10;
 
 pub(super) struct Batch<'a> {
     pub(super) records: Vec<LogRecord>,
@@ -26,7 +28,7 @@ pub(super) struct Batch<'a> {
     last_delivered: Option<Fingerprint>,
     is_appended: bool,
     /// The number of the folder's records that already await delivery.
-    backlog: usize,
+    pub(super) backlog: usize,
     /// Whether the table is an archive whose old rows do not all come first.
     is_unordered: bool,
 }
@@ -44,6 +46,19 @@ impl<'a> Batch<'a> {
             backlog,
             is_unordered: false,
         }
+    }
+
+    /// Refuses a table that is clearly too long, without parsing it. With a journal, only parsing shows which rows count.
+    pub(super) fn check_length(&self, table: impl Read) -> io::Result<()> {
+        if self.journal.is_some() {
+            return Ok(());
+        }
+        let mut has_digit = false;
+        let mut line_ends = BufReader::new(table).bytes().map_while(Result::ok).filter(|byte| {
+            has_digit |= byte.is_ascii_digit();
+            matches!(byte, b'\r' | b'\n') && std::mem::take(&mut has_digit)
+        });
+        line_ends.nth(LINES_MAX).map_or(Ok(()), |_| Err(too_many_rows()))
     }
 
     /// Adds a table's next rows. Fails if too many would await delivery.
@@ -76,10 +91,7 @@ impl<'a> Batch<'a> {
             self.skipped += self.records.extract_if(.., |row| is_old(row, since_ms)).count();
         }
         if self.records.len() > UNDELIVERED_ROWS_MAX.saturating_sub(self.backlog) {
-            return Err(io::Error::other(format!(
-                "more than {UNDELIVERED_ROWS_MAX} rows of this folder would await delivery; split the table, or move \
-                 old ones away"
-            )));
+            return Err(too_many_rows());
         }
         Ok(())
     }
@@ -92,6 +104,12 @@ impl<'a> Batch<'a> {
             skip_leading(unfinished, self.since_ms, is_archive);
         }
     }
+}
+
+pub(super) fn too_many_rows() -> io::Error {
+    io::Error::other(format!(
+        "more than {UNDELIVERED_ROWS_MAX} rows of this folder would await delivery; split the table, or move old ones away"
+    ))
 }
 
 fn is_old(item: &LogRecord, since_ms: u64) -> bool {
@@ -107,4 +125,21 @@ fn skip_leading(records: &mut Vec<LogRecord>, since_ms: u64, is_archive: bool) -
     let end = first_recent.unwrap_or(if is_archive { records.len() } else { 0 });
     let last_old = records[..end].iter().rposition(|item| is_old(item, since_ms));
     last_old.map_or(0, |last_old| records.drain(..=last_old).count())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_long_table_is_refused_without_reading_to_its_end() {
+        let batch = Batch::new(None, false, 0);
+        assert!(
+            batch
+                .check_length("1,2\r\n,\r\n".repeat(UNDELIVERED_ROWS_MAX).as_bytes())
+                .is_ok()
+        );
+        let rows = "1,2\n".repeat(LINES_MAX + 1);
+        assert!(batch.check_length(rows.as_bytes().chain(io::repeat(b'1'))).is_err());
+    }
 }
