@@ -5,6 +5,7 @@ use std::ops::Range;
 use csv::StringRecord;
 
 use super::ListError;
+use super::basic_headers::is_basic;
 use super::columns::{Column, ColumnMeaning, column_letters, contains_word, parse_mass_unit};
 use super::mapping::{Mapping, header_key};
 use super::notes::parse_unit_note;
@@ -203,7 +204,7 @@ pub(super) fn parse_columns(
     };
     let mut columns: Vec<_> = names.into_iter().enumerate().map(meaning).collect();
     disambiguate_columns(&mut columns);
-    prefer_mapped_columns(&mut columns, mapping);
+    resolve_duplicates(&mut columns, mapping);
     (rows, columns)
 }
 
@@ -264,6 +265,11 @@ fn disambiguate_columns(columns: &mut [(String, ColumnMeaning)]) {
     let has_unit = columns
         .iter()
         .any(|(_, candidate)| candidate.column == Column::MassUnit);
+    // "Einheit" or "Unité" is often the unit of a quantity, so it counts only if a mass needs a unit.
+    let lacks_unit = columns
+        .iter()
+        .any(|(_, candidate)| candidate.column.is_mass() && candidate.grams_per_unit.is_none());
+    let is_mass_unit = |name: &str| vocabulary::is("header.unit", name) && (lacks_unit || is_basic(name));
     let has_explicit_container = columns
         .iter()
         .any(|(name, candidate)| candidate.column == Column::Container && !is_ambiguous(name));
@@ -278,9 +284,7 @@ fn disambiguate_columns(columns: &mut [(String, ColumnMeaning)]) {
     let mut preceding_role = None;
     for (name, ColumnMeaning { column, .. }) in columns.iter_mut() {
         *column = match *column {
-            Column::Container if has_explicit_container && !has_unit && vocabulary::is("header.unit", name) => {
-                Column::MassUnit
-            }
+            Column::Container if has_explicit_container && !has_unit && is_mass_unit(name) => Column::MassUnit,
             Column::Vessel if has_vessel_name && is_code(name) => Column::Imo,
             Column::Container if has_explicit_container && is_ambiguous(name) => Column::Unknown,
             Column::Bill if has_master_bill && !has_house_bill && is_plain_bill(name) => Column::HouseBill,
@@ -303,14 +307,19 @@ fn are_duplicates((name, meaning): &(String, ColumnMeaning), (other_name, other)
     meaning == other && !meaning.column.may_repeat() && (!has_variants || header_key(name) == header_key(other_name))
 }
 
-/// Leaves a column unread if the mapping gives its meaning to another.
-fn prefer_mapped_columns(columns: &mut [(String, ColumnMeaning)], mapping: &Mapping) {
-    let (mapped, automatic): (Vec<_>, Vec<_>) = columns.iter_mut().enumerate().partition(|(index, (name, _))| {
-        mapping.entries.contains_key(&header_key(name)) || meaning_by_letter(mapping, *index).is_some()
-    });
-    for (_, column) in automatic {
-        if mapped.iter().any(|(_, other)| are_duplicates(column, other)) {
-            column.1 = ColumnMeaning::UNKNOWN;
+/// Leaves a column unread if the mapping, or else a basic header, gives its meaning to another.
+fn resolve_duplicates(columns: &mut [(String, ColumnMeaning)], mapping: &Mapping) {
+    let ranks = Vec::from_iter(columns.iter().enumerate().map(|(index, (name, meaning))| {
+        if mapping.entries.contains_key(&header_key(name)) || meaning_by_letter(mapping, index).is_some() {
+            2
+        } else {
+            u8::from(!meaning.column.may_repeat() && is_basic(name))
+        }
+    }));
+    for (index, rank) in ranks.iter().enumerate() {
+        let mut others = columns.iter().zip(&ranks);
+        if others.any(|(other, other_rank)| other_rank > rank && are_duplicates(&columns[index], other)) {
+            columns[index].1 = ColumnMeaning::UNKNOWN;
         }
     }
 }

@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use super::ColumnInfo;
+use super::basic_headers::is_basic;
 use super::columns::ColumnMeaning;
 use crate::table::{Locale, Table, excerpt};
-use crate::vocabulary::{self, words};
+use crate::vocabulary::words;
 
 /// Assigns meanings to column headers, overriding automatic recognition.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -27,10 +28,9 @@ pub fn header_key(header: &str) -> String {
         .unwrap_or_else(|| header.trim().to_owned())
 }
 
-/// Returns false for a header that names parties or goods.
+/// Returns false for a basic header that names parties or goods.
 pub(super) fn can_be_ignored(header: &str) -> bool {
-    vocabulary::is("header.lossy-code", header)
-        || !ColumnMeaning::from_header(header).is_some_and(|builtin| builtin.column.is_screened())
+    !ColumnMeaning::from_header(header).is_some_and(|builtin| builtin.column.is_screened() && is_basic(header))
 }
 
 impl Mapping {

@@ -3,6 +3,7 @@
 //! Only the container column is required. Rows with the same container and reference form one manifest. Every cell is
 //! either used or reported, unless the vocabulary lists its header as irrelevant.
 
+mod basic_headers;
 pub(crate) mod columns;
 mod draft;
 mod headers;

@@ -5,7 +5,8 @@ use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::InspectionNo;
 use portcullis_domain::rollout::{REFERENCE_RESULTS_MAX, ReferenceOutcome, RowProblem};
 
-use super::columns::{Column, ColumnMeaning};
+use super::basic_headers::is_basic;
+use super::columns::{Column, ColumnMeaning, contains_word};
 use crate::decimal::ascii_digits;
 use crate::table::{Locale, Sheet, Table, dates};
 use crate::vocabulary;
@@ -103,19 +104,13 @@ pub fn read_in(bytes: &[u8], locale: Locale) -> Result<Vec<ResultRow>, String> {
     };
     let sheets = Sheet::read_all(bytes, locale, FILE_ROWS_MAX, score).map_err(|error| error.to_string())?;
     let best = sheets.iter().filter_map(result_header).max();
-    let (rank, names) = best.unwrap_or_else(|| (0, ["Container", "Result"].map(str::to_owned)));
+    let (_, names) = best.unwrap_or_else(|| (0, ["Container", "Result"].map(str::to_owned)));
     let table = Table::from_sheets(bytes, sheets, &[&names[0], &names[1]]).map_err(|error| error.to_string())?;
-    let find_column = |title: &str, matches: &dyn Fn(&str) -> bool| {
-        let mut found = (0..table.header().len()).filter(|index| matches(&table.header()[*index]));
-        match (found.next(), found.next()) {
-            (first, None) => Ok(first),
-            _ => Err(format!("several columns could be the {title}; keep only one")),
-        }
-    };
+    let header = table.header();
     let columns = [
-        find_column("container", &is_container_header)?,
-        find_column("result", &|name| result_rank(name) == rank)?,
-        find_column("date", &|name| vocabulary::mentions("date-header", name))?,
+        best_column("container", header.iter().map(|name| container_rank(name)))?,
+        best_column("result", header.iter().map(|name| result_rank(name)))?,
+        best_column("date", (0..header.len()).map(|index| date_rank(&table, index)))?,
     ];
     let count = table.rows().count();
     if !(1..=REFERENCE_RESULTS_MAX).contains(&count) {
@@ -139,12 +134,46 @@ pub fn read_in(bytes: &[u8], locale: Locale) -> Result<Vec<ResultRow>, String> {
     Ok(rows.collect())
 }
 
-fn is_container_header(name: &str) -> bool {
-    ColumnMeaning::from_header(name).is_some_and(|meaning| meaning.column == Column::Container)
+/// Returns the column with the highest rank above 0. Fails on a tie.
+fn best_column(title: &str, ranks: impl Iterator<Item = usize>) -> Result<Option<usize>, String> {
+    let mut ranked = Vec::from_iter(ranks.zip(0..).filter(|(rank, _)| *rank > 0));
+    ranked.sort_unstable();
+    match ranked[..] {
+        [.., (second, _), (best, _)] if second == best => {
+            Err(format!("several columns could be the {title}; keep only one"))
+        }
+        _ => Ok(ranked.last().map(|(_, index)| *index)),
+    }
 }
 
-/// Ranks "Result" above "Status", which may hold something else, and that above other headers.
+/// Ranks "Container" above its translations, and those above "Unit", which may hold something else.
+fn container_rank(name: &str) -> usize {
+    if ColumnMeaning::from_header(name).is_none_or(|meaning| meaning.column != Column::Container) {
+        return 0;
+    }
+    let is_explicit = !vocabulary::is_any(&["header.unit", "header.box"], name);
+    1 + 2 * usize::from(is_explicit) + usize::from(is_basic(name))
+}
+
+/// Ranks "Date" above its translations. The Portuguese "Data" is also English, so it counts only above a date.
+fn date_rank(table: &Table, column: usize) -> usize {
+    let name = &table.header()[column];
+    let has_word = |list| vocabulary::words(name).iter().any(|word| contains_word(list, word));
+    let is_date = |text: &str| dates::parse(text, true).or_else(|| dates::parse(text, false)).is_some();
+    if has_word("date datum scandate scandatum") {
+        2
+    } else if has_word("data") {
+        usize::from(table.rows().any(|row| is_date(row.text(column))))
+    } else {
+        usize::from(vocabulary::mentions("date-header", name))
+    }
+}
+
+/// Ranks "Result" above its synonyms, and those above "Status", which may hold something else.
 fn result_rank(name: &str) -> usize {
+    if contains_word("result ergebnis", &vocabulary::words(name).concat()) {
+        return 3;
+    }
     let terms = ["decision-header", "result-header"];
     terms
         .iter()
@@ -162,7 +191,7 @@ fn result_header(sheet: &Sheet) -> Option<(usize, [String; 2])> {
             .filter(|(rank, _)| *rank > 0)?;
         Some((
             rank,
-            [row.iter().find(|name| is_container_header(name))?, result].map(str::to_owned),
+            [row.iter().find(|name| container_rank(name) > 0)?, result].map(str::to_owned),
         ))
     })
 }
@@ -219,6 +248,33 @@ mod tests {
         assert!(read(b"Result,Date\nfound,\n").unwrap_err().contains("Container"));
         let long = format!("Container,Result\n{}", "MSKU1234565,found\n".repeat(1001));
         assert!(read(long.as_bytes()).unwrap_err().contains("1001 rows"));
+    }
+
+    #[test]
+    fn a_further_column_with_a_similar_name_changes_nothing() {
+        for name in [
+            "Unit",
+            "Box",
+            "Einheit",
+            "TC",
+            "Contentor",
+            "Outcome",
+            "Scan result",
+            "Data source",
+            "Fecha",
+        ] {
+            let text = format!("{name},Container,Result,Date\nx,TSTU5600011,found,2027-02-01");
+            assert_eq!(first_row(&text), row("TSTU5600011,found,2027-02-01"), "{name}");
+        }
+        assert_eq!(
+            first_row("Unit,Einheit,Result,Data source\nTSTU5600011,x,found,x"),
+            row("TSTU5600011,found,")
+        );
+        assert!(
+            read(b"Container,Cntr,Result\nx,x,found")
+                .unwrap_err()
+                .contains("several")
+        );
     }
 
     #[test]

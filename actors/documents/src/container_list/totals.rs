@@ -152,6 +152,15 @@ impl Totals {
             .filter(|count| *count > 0 && number > 0.0)
     }
 
+    /// Returns whether the row states a number of packages that is no sum of those above.
+    pub(super) fn has_other_package_count(&self, row: &AmountRow<'_>) -> bool {
+        let [_, _, packages, _] = &self.sums;
+        packages.sum() > 0.0
+            && row
+                .amount(Column::Packages)
+                .is_some_and(|(count, ..)| packages.rows_summing_to(count, 0.5).is_none())
+    }
+
     /// Compares each amount in a total row with the running sums, then starts a new section.
     pub(super) fn check(&mut self, row: &AmountRow<'_>) -> Vec<TotalCheck> {
         let text = notes::join_cells(row.cells);

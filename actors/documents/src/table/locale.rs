@@ -41,6 +41,11 @@ impl Locale {
         proven.first().copied().or(self.day_first).filter(|_| proven.len() < 2)
     }
 
+    /// Returns whether a text file is Unicode, or has plausible words in the code page.
+    pub fn can_decode(self, bytes: &[u8]) -> bool {
+        self.decode(bytes).is_ok()
+    }
+
     /// Decodes a text file, and also returns the code page if it is not Unicode. A code page that yields implausible
     /// words is refused, because a garbled name would match no watch list.
     pub(super) fn decode(self, bytes: &[u8]) -> Result<(Cow<'_, str>, Option<&'static str>), TableError> {
@@ -58,7 +63,9 @@ impl Locale {
         let encoding = match self.code_page {
             Some(page) if is_latin(page) => (!has_other_script).then_some(page),
             // An office that writes Arabic also gets lists in French.
-            Some(page) if !is_western || !non_ascii_words(bytes).any(has_latin_letter) => Some(page),
+            Some(page) if !is_western || !non_ascii_words(bytes).any(has_latin_letter) => {
+                fits_script(bytes, page).then_some(page)
+            }
             _ => is_western.then_some(WINDOWS_1252),
         };
         let decoded = encoding.and_then(|encoding| {
@@ -87,6 +94,56 @@ fn is_latin(code_page: &'static Encoding) -> bool {
     code_page.decode_without_bom_handling(b"\xc9").0 == "É"
 }
 
+/// Returns whether text is plausible in a code page for a script other than Latin. Text in another page mixes scripts
+/// or cases within its words. A few such words are typing errors.
+fn fits_script(bytes: &[u8], code_page: &'static Encoding) -> bool {
+    let is_latin_letter = |c: char| c.is_alphabetic() && c < '\u{250}';
+    let (mut plausible_count, mut garbled_count) = (0_usize, 0_usize);
+    for word in non_ascii_words(bytes).filter(|word| letter_count(word) > 0) {
+        let text = code_page.decode_without_bom_handling(word).0;
+        let is_garbled = text.chars().zip(text.chars().skip(1)).any(|(one, next)| {
+            let are_letters = one.is_alphabetic() && next.is_alphabetic();
+            (are_letters && is_latin_letter(one) != is_latin_letter(next))
+                || (one.is_lowercase() && next.is_uppercase())
+                // Cyrillic capitals become Arabic letters, but А becomes one of Urdu.
+                || (are_letters && (one == 'ہ' || next == 'ہ'))
+                || (one.is_ascii() && matches!(next, '\u{64b}'..='\u{652}' | '\u{200e}' | '\u{200f}'))
+        });
+        garbled_count += usize::from(is_garbled);
+        plausible_count += usize::from(!is_garbled);
+    }
+    2 * garbled_count <= plausible_count
+}
+
+/// Returns whether a word is much likelier in Windows-1250, whose č, ć, ř, ě, ł and ş are è, æ, ø, ì, ³ and º.
+fn is_central_european(word: &[u8]) -> bool {
+    let lower = Vec::from_iter(word.iter().map(|byte| {
+        if (0x80..0xc0).contains(byte) {
+            *byte
+        } else {
+            byte | 0x20
+        }
+    }));
+    let is_typical = |pair: &[u8]| {
+        matches!(
+            pair,
+            [0xe8 | 0xf8, 0xe1 | 0xed]
+                | [0xe1 | 0xed, 0xe8 | 0xf8]
+                | [0xec, b'a'..=b'z']
+                | [b'a' | b'e' | b'i' | b'u', 0xb3 | 0xb9 | 0xbf]
+        )
+    };
+    lower.windows(2).any(is_typical)
+        || matches!(
+            lower[..],
+            [0xe8, b'a' | b'e' | b'i' | b'o' | b'u', ..]
+                | [0xaa, _, _, ..]
+                | [.., b'a', 0xe8 | 0xf8]
+                | [.., b'i', 0xe6]
+                | [.., 0xe8, b'e', b'k']
+        )
+}
+
 /// Returns whether a word starts with more valid UTF-8 than a code page produces by chance.
 fn is_utf8(word: &[u8]) -> bool {
     word.utf8_chunks().next().is_some_and(|chunk| {
@@ -108,4 +165,5 @@ fn is_western(word: &[u8]) -> bool {
         && word.windows(4).all(|run| letter_count(run) < 4)
         && !word.iter().any(|byte| matches!(byte | 0x20, 0xf0 | 0xfd | 0xfe))
         && !word.windows(2).any(is_misplaced_symbol)
+        && !is_central_european(word)
 }

@@ -17,6 +17,7 @@ mod workbook;
 use std::collections::{BTreeMap, BTreeSet};
 
 use portcullis_documents::file_type;
+use portcullis_documents::table::Locale;
 use portcullis_documents::xml::{Limits, Source};
 use portcullis_domain::text_file::{self, DetectedEncoding, UnicodeForm};
 use sha2::{Digest as _, Sha256};
@@ -260,6 +261,13 @@ fn parse_csv(bytes: &[u8], origin: FileOrigin, warnings: &mut Vec<String>) -> Re
     } else if us_screening::matches_header(&table.header) {
         (us_screening::read(&table), us_screening::KNOWN_COLUMNS)
     } else {
+        // Every node parses the stored file again, so its reading cannot depend on a node's code page.
+        if origin == FileOrigin::New
+            && let Err(error) = text_file::decode(bytes)
+            && !Locale::default().can_decode(bytes)
+        {
+            return Err(error.into());
+        }
         return plain::read_csv(&table, warnings).map(FileContent::list);
     };
     let mut parsed = match result {

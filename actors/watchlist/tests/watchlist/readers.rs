@@ -203,6 +203,14 @@ fn plain_list_parses_identically_across_encodings_and_separators() {
 }
 
 #[test]
+fn turkish_or_czech_code_page_is_refused_unless_already_stored() {
+    for bytes in [&b"Name\nI\xfe\xfdk Y\xfdlmaz\n"[..], b"Name\nJan Dvo\xf8\xe1k\n"] {
+        assert!(read_error(bytes).contains("save it as UTF-8"));
+        assert!(portcullis_watchlist::read_stored_lists(&[("own.csv", bytes)]).is_ok());
+    }
+}
+
+#[test]
 fn plain_list_supports_title_row_single_column_and_kind_column() {
     assert_eq!(
         summary(&read("Tip-offs\n\nNAME\nZarvenko, Inc.")),

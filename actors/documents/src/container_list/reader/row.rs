@@ -212,6 +212,19 @@ impl<'a> TableRow<'a> {
         (labels.next().is_none() && !has_code).then_some(label)
     }
 
+    /// Returns whether the row has no code of goods, and a text that the row above lacks.
+    pub(super) fn may_have_total_label(&self, state: &SheetState<'_>) -> bool {
+        let is_new = |(index, text): (usize, &&str)| {
+            text.contains(char::is_alphabetic)
+                && !values::is_amount(text)
+                && state.previous_cells.get(index) != Some(text)
+        };
+        let has_code = non_empty_cells(self.cells).any(|(index, text)| {
+            matches!(self.column_kind(index), Column::HsCode | Column::UnNumber) && text.contains(char::is_numeric)
+        });
+        !has_code && self.texts.iter().enumerate().any(is_new)
+    }
+
     /// Returns the bill of a row that says that its cargo has no container: the master, or else the house bill.
     pub(super) fn bill_without_container(&self) -> Option<BillNo> {
         if !vocabulary::is("no-container", self.container_text()) {

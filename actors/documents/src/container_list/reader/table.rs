@@ -44,6 +44,9 @@ impl<'a> Reader<'a> {
         }
         row.check_width(id.is_some())?;
         let amounts = self.amounts(&row, state.grams_per_unit);
+        let equals_sum = row.omits_container && container_index == 0 && self.totals.rows_summing_to(&amounts).is_some();
+        let may_be_total =
+            equals_sum && !self.totals.has_other_package_count(&amounts) && row.may_have_total_label(state);
         match container_index {
             0 => self.totals.add(&amounts, is_new_container),
             _ => self.totals.add_extra_container(is_new_container),
@@ -70,6 +73,16 @@ impl<'a> Reader<'a> {
                 FieldSource::Row,
             )
         };
+        if equals_sum && let Ok((.., draft)) = &mut self.entries[entry].container {
+            let detail = detail!("list-sum-read-as-cargo", line = row.line);
+            if may_be_total {
+                // A total that counts as cargo would hide as much excess mass, so an officer decides.
+                draft.require_review("total", detail);
+                self.totals.start_section();
+            } else if container_text.is_empty() {
+                draft.add_finding(FindingCode::CountDiffers, "total", detail);
+            }
+        }
         self.join_group(&mut state.stray_references, entry)?;
         self.add_row_to_entry(state, &row, entry, fields, source)?;
         if state.entries_with_title.insert(entry) {
@@ -80,7 +93,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Returns whether a row without a container is a total whose label is unknown. Since cargo can equal the sum above
-    /// by chance, either reading gets a finding, and a total's label in the goods column stays unread.
+    /// by chance, the total gets a finding, and its label in the goods column stays unread.
     fn is_total_by_sum(&mut self, state: &mut SheetState<'a>, row: &TableRow<'a>) -> bool {
         let Some(row_count) = self.totals.rows_summing_to(&self.amounts(row, state.grams_per_unit)) else {
             return false;
@@ -89,28 +102,24 @@ impl<'a> Reader<'a> {
         let label = row
             .sole_label()
             .filter(|label| row_count > 1 || !row.omits_container || state.total_label == Some(label));
-        let (code, detail) = match label {
-            Some(_) => (
-                FindingCode::CountedOnce,
-                detail!("list-sum-read-as-total", line = row.line),
-            ),
-            None if row.container_text().is_empty() && !row.is_note(state, self.mapping) => (
-                FindingCode::CountDiffers,
-                detail!("list-sum-read-as-cargo", line = row.line),
-            ),
-            None => return false,
-        };
+        if label.is_none() {
+            return false;
+        }
         if let Some((entry, _)) = state.last_entry
             && let Ok((.., draft)) = &mut self.entries[entry].container
         {
-            draft.add_finding(code, "total", detail);
+            draft.add_finding(
+                FindingCode::CountedOnce,
+                "total",
+                detail!("list-sum-read-as-total", line = row.line),
+            );
             // Even goods that repeat the row above may be a further lot.
             draft
                 .unread_goods
-                .extend(label.and(row.goods_column()).map(|column| row.cell_position(column)));
+                .extend(row.goods_column().map(|column| row.cell_position(column)));
         }
-        state.total_label = label.or(state.total_label);
-        label.is_some()
+        state.total_label = label;
+        true
     }
 
     fn amounts<'r>(&self, row: &'r TableRow<'_>, unit_grams: Option<f64>) -> totals::AmountRow<'r> {

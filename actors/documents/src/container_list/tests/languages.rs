@@ -186,6 +186,64 @@ fn a_row_that_equals_the_sum_above_is_never_read_in_silence() {
 }
 
 #[test]
+fn a_possible_total_of_one_row_needs_an_officer() {
+    for (row, needs_review) in [
+        (";Yhteensä;4000;;", true),
+        (";Razem;4000;10;", true),
+        (";;4000;10;Toplam", true),
+        (";Yhteensä;4000;10;yksi kontti", true),
+        (";Rice;4000;25;", false),
+        (";Tea;4000;10;", false),
+    ] {
+        let all = containers(format!(
+            "Container;Goods;Weight;Packages;Remarks\n{A};Tea;4000;10;\n{row}\n{B};Tea;5000;10;\n{}",
+            row.replace("4000", "5000")
+        ));
+        assert_eq!(
+            Vec::from_iter(all.iter().map(has_unread_text)),
+            [needs_review; 2],
+            "{row}"
+        );
+    }
+}
+
+#[test]
+fn a_mapping_can_ignore_all_but_the_basic_headers() {
+    let ignoring = |header: &str| Mapping::read(format!("Column,Meaning\n{header},ignore").as_bytes());
+    for header in [
+        "Destinataire",
+        "Hazmat",
+        "SCAC",
+        "Name of shipper",
+        "Consignee DUNS",
+        "Products",
+    ] {
+        let text = format!("Container,Goods,{header}\n{A},Tea,Other");
+        let list = read_with_mapping(text.as_bytes(), &ignoring(header).unwrap(), || [0; 16]).unwrap();
+        assert_eq!((list.columns[2].meaning.as_str(), list.findings.len()), ("ignore", 1));
+    }
+    for header in [
+        "ConsigneeName",
+        "Notify party 2",
+        "Empfänger",
+        "HS code",
+        "Shipper name and address",
+    ] {
+        assert!(ignoring(header).is_err(), "{header}");
+    }
+}
+
+#[test]
+fn a_basic_header_wins_over_its_translation() {
+    for header in ["Poids (kg)", "Navire", "Name of vessel", "Contentor", "Einheit"] {
+        let all = containers(format!(
+            "{header},Container No.,Vessel,Goods,Weight (kg)\nKT,{A},STAR,Tea,4000"
+        ));
+        assert_eq!(all[0].manifest.declared_mass_g(), Some(4_000_000), "{header}");
+    }
+}
+
+#[test]
 fn a_company_named_like_a_header_is_screened() {
     for name in ["State Bank", "Global Shipping Line", "Banco del País"] {
         for title in [name, &format!("Shipper:,{name}")] {
@@ -222,17 +280,31 @@ fn translate(template: &str, language: &str, mut choose: impl FnMut(Vec<&str>) -
     parts.collect()
 }
 
-proptest! {
-    #![proptest_config(ProptestConfig { cases: 200, max_shrink_iters: 0, rng_seed: RngSeed::Fixed(6), ..ProptestConfig::default() })]
+#[test]
+fn language_changes_nothing() {
+    check_random_cases(10);
+}
 
-    #[test]
-    fn language_changes_nothing(
+#[test]
+#[ignore = "slow: algorithms"]
+fn language_changes_nothing_in_many_cases() {
+    check_random_cases(200);
+}
+
+fn check_random_cases(cases: u32) {
+    let config = ProptestConfig {
+        cases,
+        max_shrink_iters: 0,
+        rng_seed: RngSeed::Fixed(6),
+        ..ProptestConfig::default()
+    };
+    proptest!(config, |(
         language in prop::sample::select(&LANGUAGES[..]),
         choices in prop::collection::vec((any::<Index>(), 0..3), 40),
-        country: Index,
+        country in any::<Index>(),
         mass in 100..30_000,
-        workbook: bool,
-    ) {
+        workbook in any::<bool>()
+    )| {
         let terms = SPELLINGS.iter().map(|spelling| spelling.term);
         let country = *country.get(&Vec::from_iter(terms.filter(|term| term.starts_with("country."))));
         let template = format!(
@@ -259,5 +331,5 @@ proptest! {
         prop_assert_eq!(manifests(&bytes), manifests(english.as_bytes()), "{}", translated);
         let findings = |bytes: &[u8]| Vec::from_iter(containers(bytes).into_iter().map(|container| container.findings));
         prop_assert_eq!(findings(&bytes), findings(english.as_bytes()), "{}", translated);
-    }
+    });
 }

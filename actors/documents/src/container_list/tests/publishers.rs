@@ -208,11 +208,24 @@ fn reads_published_us_manifests_unchanged() {
     );
 }
 
-proptest! {
-    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(7), ..ProptestConfig::default() })]
+#[test]
+fn tables_of_random_words_are_refused_or_give_valid_manifests() {
+    check_random_cases(24);
+}
 
-    #[test]
-    fn tables_of_random_words_are_refused_or_give_valid_manifests(
+#[test]
+#[ignore = "slow: algorithms"]
+fn tables_of_random_words_are_refused_or_give_valid_manifests_in_many_cases() {
+    check_random_cases(256);
+}
+
+fn check_random_cases(cases: u32) {
+    let config = ProptestConfig {
+        cases,
+        rng_seed: RngSeed::Fixed(7),
+        ..ProptestConfig::default()
+    };
+    proptest!(config, |(
         headers in prop::sample::subsequence(Mapping::meanings(), 4),
         rows in prop::collection::vec((
             "TSTU000000[1-3]|TSTU0000001 TSTU0000004|NC|Summe|",
@@ -222,8 +235,8 @@ proptest! {
                 prop::sample::select(Vec::from_iter(crate::vocabulary::spellings())).prop_map(|word| word.text.to_owned()),
                 "\\PC{0,6}|[0-9٠-٩²½ ]{0,9}|",
             ], 4),
-        ), 1..6),
-    ) {
+        ), 1..6)
+    )| {
         let rows = rows.iter().map(|(id, bill, mass, cells)| format!("\n{id}\t{bill}\t{mass}\t{}", cells.join("\t")));
         let text = format!("Conteneur\tBL\tPoids\t{}{}", headers.join("\t"), String::from_iter(rows));
         preview_columns(text.as_bytes(), &Mapping::default());
@@ -233,5 +246,5 @@ proptest! {
                 prop_assert_eq!(container.equipment.is_for_bill(), container.manifest.joined_bill().is_some());
             }
         }
-    }
+    });
 }

@@ -158,7 +158,11 @@ impl CsvLog {
             // This may be the time of printing, or a count.
             return has_key_label && summed_rows > 0;
         }
-        has_key_label || summed_rows > 1 || ((summed_rows == 1 || is_too_heavy || gross_kg.is_none()) && has_label())
+        let has_word_as_ticket = any(mapping.id.as_slice(), |text| text.contains(char::is_alphabetic));
+        has_key_label
+            || summed_rows > 1
+            || (summed_rows == 1 && has_word_as_ticket)
+            || ((summed_rows == 1 || is_too_heavy || gross_kg.is_none()) && has_label())
     }
 
     fn add_record(&mut self, line: u64, text: &str, cells: Option<&[String]>) {
