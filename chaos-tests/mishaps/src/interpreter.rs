@@ -142,6 +142,9 @@ impl Interpreter {
         for compared in [Some(case), neighbour, on_trailer] {
             key.extend(to_bytes(&compared.map(declared_load)));
             key.extend(to_bytes(&compared.and_then(|case| case.manifest.mass_bound_g())));
+            key.extend(to_bytes(
+                &compared.map(|case| case.manifest.routing.details.possible_goods.clone()),
+            ));
         }
         // Images and portal passes, which have fingerprints, are not compared with the container's number.
         key.extend(to_bytes(&fingerprint.is_none().then(|| case.equipment.clone())));

@@ -104,6 +104,8 @@ pub(crate) async fn acknowledge_or_shelve(
 fn render_alarm(frame: &Frame, alarm: &pb::Alarm, instruction: Option<&str>) -> Markup {
     let now = frame.now();
     let (kind, subject_id) = kind_and_subject(alarm);
+    // A bill without containers has no case.
+    let is_for_bill = kind == "manifest" && subject_id.starts_with("BILL");
     let (title, detail) = (
         alarm_description(alarm),
         format_sentence(&crate::detail::all_causes(alarm)),
@@ -120,7 +122,7 @@ fn render_alarm(frame: &Frame, alarm: &pb::Alarm, instruction: Option<&str>) -> 
             @if kind != "node" && !title.contains(&detail) && (alarm.times > 1 || crate::detail::translate_latest_cause(alarm).is_none()) { p.m lang="en" { (detail) } }
             p {
                 (remedy(alarm))
-                @if matches!(kind, "radiation" | "exit" | "late" | "alone" | "transit" | "manifest" | "storage" | "scan") { " " a href=(format!("/log?find={subject_id}")) { (say!("open-the-case")) " " (container_number(subject_id)) } }
+                @if !is_for_bill && matches!(kind, "radiation" | "exit" | "late" | "alone" | "transit" | "manifest" | "storage" | "scan") { " " a href=(format!("/log?find={subject_id}")) { (say!("open-the-case")) " " (container_number(subject_id)) } }
                 // Link to the search page, because the container's visit has usually ended by the time this alarm is
                 // read.
                 @if kind == "collector" { " " a href=(format!("/search?in=container&q={subject_id}")) { (say!("open-the-case")) " " (container_number(subject_id)) } }

@@ -184,6 +184,8 @@ impl Reader {
             AlarmKey::Late(_) | AlarmKey::Collector(_) | AlarmKey::Scan(_) | AlarmKey::ImageReview(_) => {
                 !self.is_restricted()
             }
+            // A bill without containers may belong to any terminal.
+            AlarmKey::Manifest(number) if number.is_for_bill() => !self.status_only && self.terminals.is_none(),
             // A terminal system cannot act on a placeholder. The containers that it may concern have their own alarms.
             AlarmKey::Radiation(number)
             | AlarmKey::Alone(number)

@@ -40,6 +40,6 @@ pub(super) fn expected_iron(manifest: &Manifest) -> ExpectedIron {
             _ => ExpectedIron::Moderate,
         }
     };
-    let items = manifest.goods.iter().map(|item| classify(&item.commodity_code));
+    let items = manifest.certain_goods().map(|item| classify(&item.commodity_code));
     items.max().unwrap_or(ExpectedIron::Moderate)
 }

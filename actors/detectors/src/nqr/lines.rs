@@ -45,7 +45,7 @@ pub(super) struct ResonanceLine {
 impl Substance {
     /// Whether declared goods contain the substance lawfully.
     pub(super) fn is_declared(&self, manifest: &Manifest) -> bool {
-        let mut codes = manifest.goods.iter().map(|item| &item.commodity_code);
+        let mut codes = manifest.certain_goods().map(|item| &item.commodity_code);
         codes.any(|code| {
             self.lawful_headings
                 .iter()

@@ -399,7 +399,7 @@ fn apply_whole_image_model(
 
 /// Returns the finding, if any, about the total mass or about a container declared empty.
 fn whole_load_finding(analysis: &ImageAnalysis<'_>, has_no_marks: bool) -> Option<Finding> {
-    let ImageAnalysis { load, manifest, .. } = analysis;
+    let load = analysis.load;
     if let Some(contents) = &analysis.contents {
         if contents.is_load() {
             let detail = detail!("image-load-in-empty", mass_kg = Value::fixed(contents.kg, 0));
@@ -416,7 +416,7 @@ fn whole_load_finding(analysis: &ImageAnalysis<'_>, has_no_marks: bool) -> Optio
         };
         return verified.then(|| Finding::typed(FindingCode::EmptyVerified, "image", detail));
     }
-    if load.mass_comparable && analysis::declared_kg(manifest).is_none() {
+    if load.mass_comparable && analysis.mass_comparison.is_none() {
         let detail = detail!("image-declared-mass-missing");
         return Some(Finding::typed(FindingCode::MassUnknown, "gross_mass_g", detail));
     }

@@ -74,15 +74,23 @@ impl DeclaredGoods {
     }
 }
 
+/// Returns the goods that an image should show. Those that may be in another container count only if there are no others.
+pub(super) fn expected_goods(manifest: &Manifest) -> impl Iterator<Item = &GoodsItem> {
+    let has_certain = manifest.certain_goods().next().is_some();
+    manifest
+        .certain_goods()
+        .chain(manifest.goods.iter().filter(move |_| !has_certain))
+}
+
 /// Returns the declared Harmonised System chapters (the first two digits of the commodity codes) and their mass
 /// fractions. Empty unless every item has a valid chapter.
 ///
 /// Items are weighted equally if any of them has no mass.
 pub(super) fn declared_chapters(manifest: &Manifest) -> Vec<(u8, f64)> {
     let grams = |item: &GoodsItem| item.gross_mass_g.or(item.net_mass_g).filter(|grams| *grams > 0);
-    let all_have_mass = manifest.goods.iter().all(|item| grams(item).is_some());
+    let all_have_mass = expected_goods(manifest).all(|item| grams(item).is_some());
     let mut chapters: BTreeMap<u8, f64> = BTreeMap::new();
-    for item in &manifest.goods {
+    for item in expected_goods(manifest) {
         let chapter = item.commodity_code.get(..2).and_then(|digits| digits.parse().ok());
         // The nomenclature ends at chapter 97. Chapters 98 and 99 are for national use and do not identify a kind of
         // goods.

@@ -7,8 +7,8 @@ use crate::base::id::Digest;
 use crate::freight::consignments::has_house_bill;
 use crate::freight::equipment::{EQUIPMENT_ID_MAX, EquipmentId};
 use crate::freight::house_bills::masses_by_bill;
-use crate::freight::manifest::Manifest;
 use crate::freight::manifest::packed::PackedManifest;
+use crate::freight::manifest::{GoodsItem, Manifest};
 use crate::freight::routing::{BillLink, BillNo};
 
 const PLACEHOLDER_PREFIX: &str = "BILL";
@@ -41,6 +41,12 @@ impl Manifest {
         self.routing.details.link.as_ref().map(|link| &link.bill)
     }
 
+    /// Returns the goods except those that may be in another container. Only these may explain a measurement.
+    pub fn certain_goods(&self) -> impl Iterator<Item = &GoodsItem> + Clone {
+        let possible = &self.routing.details.possible_goods;
+        self.goods.iter().filter(move |item| !possible.contains(&item.sequence))
+    }
+
     /// Turns the quantities into totals for all containers, because each container's part is unknown.
     pub(crate) fn spread_over_containers(&mut self) {
         for (bill, mass_g) in masses_by_bill(self).filter(|(_, mass_g)| *mass_g > 0) {
@@ -60,4 +66,25 @@ pub(super) fn without_joined(declarations: &[PackedManifest]) -> Option<Vec<Pack
     (1..declarations.len())
         .contains(&own.clone().count())
         .then(|| own.cloned().collect())
+}
+
+/// Marks the items of `merged` that none of its `documents` is certain of, and numbers them after the others.
+pub(crate) fn mark_possible_goods(merged: &mut PackedManifest, documents: &[PackedManifest]) {
+    if documents.len() < 2
+        || documents
+            .iter()
+            .all(|document| document.routing.details.possible_goods.is_empty())
+    {
+        return;
+    }
+    let certain = Vec::from_iter(documents.iter().flat_map(|document| document.certain_goods()));
+    let last = certain.iter().map(|item| item.sequence).max().unwrap_or(0);
+    let mut possible = Vec::new();
+    for item in &mut merged.goods {
+        if !certain.contains(&&*item) {
+            item.sequence = last.saturating_add(item.sequence.max(1));
+            possible.push(item.sequence);
+        }
+    }
+    merged.routing.details.possible_goods = possible;
 }

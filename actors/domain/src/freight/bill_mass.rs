@@ -85,14 +85,19 @@ impl Manifest {
 }
 
 impl PackedManifest {
-    /// Returns whether the document has a shared mass or names only a bill, which requires cluster version 7.
+    /// Returns whether the document has a shared mass or possible goods, or names only a bill. These require cluster
+    /// version 7.
     pub(crate) fn spans_containers(&self) -> bool {
-        self.has_details() && (self.joined_bill().is_some() || !self.routing.details.shared_masses.is_empty())
+        self.has_details()
+            && (self.joined_bill().is_some()
+                || !self.routing.details.shared_masses.is_empty()
+                || !self.routing.details.possible_goods.is_empty())
     }
 
     pub(crate) fn downgrade_shared_masses(&mut self, version: Version) {
         if version < Version::V7 && self.spans_containers() {
             self.routing.details.shared_masses.clear();
+            self.routing.details.possible_goods.clear();
         }
     }
 }

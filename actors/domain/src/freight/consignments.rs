@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::freight::bill_cargo::without_joined;
+use crate::freight::bill_cargo::{mark_possible_goods, without_joined};
 use crate::freight::declarations::merge_declarations;
 use crate::freight::document::DocumentKind;
 use crate::freight::house_bills::mass_by_bill;
@@ -67,7 +67,8 @@ pub(crate) fn without_consignments(document: &Manifest, excluded: &BTreeSet<&Bil
 /// Merges the consignments of both documents under the reference of `new`. The result is not truncated to any size
 /// limit.
 pub(crate) fn merge_consignments(earlier: &PackedManifest, new: &PackedManifest) -> PackedManifest {
-    let mut merged = merge_declarations(&[earlier.clone(), new.clone()]);
+    let both = [earlier.clone(), new.clone()];
+    let mut merged = merge_declarations(&both);
     merged.document.clone_from(&new.document);
     if new.goods.is_empty() {
         (merged.gross_mass_g, merged.empty) = (new.gross_mass_g.or(earlier.gross_mass_g), earlier.empty);
@@ -89,6 +90,7 @@ pub(crate) fn merge_consignments(earlier: &PackedManifest, new: &PackedManifest)
         masses
     };
     details.shared_masses = [still_whole(earlier, new), still_whole(new, earlier)].concat();
+    mark_possible_goods(&mut merged, &both);
     merged
 }
 

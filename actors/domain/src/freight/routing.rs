@@ -290,6 +290,9 @@ pub struct Details {
     pub shared_masses: Vec<SharedMass>,
     /// Set if the document names a bill instead of a container. Requires cluster version 7.
     pub link: Option<Box<BillLink>>,
+    /// The sequence numbers of the goods items that may be in another container instead. A visit's merged manifest has them
+    /// too. Requires cluster version 7.
+    pub possible_goods: Vec<u32>,
 }
 
 /// The gross mass of goods that are spread over several containers.
@@ -319,6 +322,7 @@ canonical!(struct BillLink { bill, terminal_only, names });
 /// Tags of the optional fields before `moved_at`, whose encoding starts with 0 or 1.
 const SHARED_MASSES_TAG: u8 = 2;
 const LINK_TAG: u8 = 3;
+const POSSIBLE_GOODS_TAG: u8 = 4;
 
 impl Canonical for Details {
     fn put(&self, out: &mut Vec<u8>) {
@@ -327,6 +331,7 @@ impl Canonical for Details {
         self.goods_bills.put(out);
         put_tagged(SHARED_MASSES_TAG, &self.shared_masses, out);
         put_tagged(LINK_TAG, &self.link, out);
+        put_tagged(POSSIBLE_GOODS_TAG, &self.possible_goods, out);
         self.moved_at.put(out);
     }
 
@@ -337,6 +342,7 @@ impl Canonical for Details {
             goods_bills: Canonical::take(from)?,
             shared_masses: take_tagged(SHARED_MASSES_TAG, "shared masses", from)?,
             link: take_tagged(LINK_TAG, "link", from)?,
+            possible_goods: take_tagged(POSSIBLE_GOODS_TAG, "possible goods", from)?,
             moved_at: Canonical::take(from)?,
         })
     }

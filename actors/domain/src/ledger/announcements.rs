@@ -308,6 +308,11 @@ impl Ledger {
             {
                 let superseded = replaces.filter(|_| is_changeable(case));
                 self.compare_declarations(case, change, result, superseded, &mut findings);
+                if !is_changeable(case)
+                    && let Some(lost) = case.value_lost_by(&merge_as_one_load(&declarations), &document_findings)
+                {
+                    findings.push(Finding::typed(FindingCode::GoodsLate, "manifest", lost.to_detail()));
+                }
             }
         }
         findings.extend(unread_findings);

@@ -4,6 +4,7 @@
 //!
 //! This module requires cluster version 5.
 
+mod bill_copies;
 mod bill_joins;
 mod bill_masses;
 mod bills;
@@ -123,6 +124,9 @@ impl Ledger {
             && let Some((no, _)) = applied.answer.announced()
         {
             self.join_bill_cargo(request, no);
+            for other in self.visits_losing_certainty(no) {
+                self.join_bill_cargo(request, other);
+            }
         }
         outcome
     }

@@ -13,6 +13,7 @@ use std::sync::Arc;
 use crate::base::detail::{Detail, legacy};
 use crate::base::finding::{Finding, FindingCode};
 use crate::base::id::{CommandNo, Digest, EntryNo, Epoch, InspectionNo, PassNo, SourceId, Timestamp};
+use crate::freight::bill_cargo::mark_possible_goods;
 use crate::freight::consignments::merge_as_one_load;
 use crate::freight::declarations::{has_unchanged_content, merge_declarations, revise_declarations};
 use crate::freight::manifest::Announcement;
@@ -496,6 +497,7 @@ impl Inspection {
             true => merge_as_one_load(&declarations),
             false => merge_declarations(&declarations),
         };
+        mark_possible_goods(&mut self.manifest, &declarations);
         self.declarations = match declarations.len() {
             1 => Vec::new(),
             _ => declarations,

@@ -1,14 +1,17 @@
 //! Alarms for overdue work: missing manifests or house bills, storage deadlines, late transfers, unattended suspicious
 //! scans, silent scanners, holds that have not reached their terminal, and images that no analyst has reviewed.
 
-use std::collections::BTreeMap;
+use std::cell::LazyCell;
+use std::collections::{BTreeMap, BTreeSet};
 
+use crate::base::codec::to_bytes;
 use crate::base::detail::Detail;
 use crate::base::finding::FindingCode;
 use crate::base::id::{InspectionNo, Timestamp};
 use crate::base::version::Rule;
 use crate::cluster::alarm::{ALARMS_MAX, AlarmKey, BackupAlarm};
 use crate::freight::equipment::EquipmentId;
+use crate::freight::routing::VesselCall;
 use crate::ledger::{Ledger, ScannerState};
 use crate::log::command::ClusterCommand;
 use crate::screening::inspection::{Inspection, Stage};
@@ -26,6 +29,9 @@ const EXPIRIES_PER_CHECK_MAX: usize = 256;
 
 /// How long a record may wait in its lane's inbox before an alarm is raised.
 const INBOX_WAIT_MS: u64 = 2 * 60 * 1000;
+
+/// How long a bill may follow the first containers of its vessel, whose manifest can come in several files.
+const BILL_GRACE_MS: u64 = 3600 * 1000;
 
 /// Time limits for a visit, in milliseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -159,35 +165,41 @@ fn alarm_causes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> BTreeM
         causes.insert(AlarmKey::Scanner(id.clone()), detail);
     }
     causes.extend(ledger.delivery_alarms(now).chain(ledger.review_alarms(now)));
-    causes.extend(capped_alarms(
+    causes.extend(container_alarms(
         ledger,
         &undeclared,
         AlarmKey::Manifest,
         &detail!("overdue-manifest"),
     ));
-    causes.extend(capped_alarms(
+    causes.extend(container_alarms(
         ledger,
         &overstayed,
         AlarmKey::Storage,
         &detail!("overdue-storage"),
     ));
+    causes.extend(bill_alarms(ledger, deadlines, now));
     causes
 }
 
-fn capped_alarms(
+/// Returns the overdue subjects that have an alarm, and as many others as may get one.
+fn capped<'a, T>(ledger: &Ledger, overdue: &'a [T], key: impl Fn(&T) -> AlarmKey) -> Vec<&'a T> {
+    let alarm = |subject: &T| ledger.alarms().get(&key(subject));
+    let (existing, new): (Vec<&T>, Vec<&T>) = overdue.iter().partition(|subject| alarm(subject).is_some());
+    let unacknowledged = existing.iter().filter_map(|subject| alarm(subject));
+    let unacknowledged = unacknowledged.filter(|alarm| alarm.acknowledged.is_none()).count();
+    let capacity = UNACKNOWLEDGED_MAX
+        .saturating_sub(unacknowledged)
+        .min(ALARMS_PER_KIND_MAX.saturating_sub(existing.len()));
+    existing.into_iter().chain(new.into_iter().take(capacity)).collect()
+}
+
+fn container_alarms(
     ledger: &Ledger,
     overdue: &[&Inspection],
     alarm_key: fn(EquipmentId) -> AlarmKey,
     problem: &Detail,
 ) -> Vec<(AlarmKey, Detail)> {
-    let alarm = |case: &Inspection| ledger.alarms().get(&alarm_key(case.equipment.clone()));
-    let (existing, new): (Vec<&Inspection>, Vec<&Inspection>) = overdue.iter().partition(|case| alarm(case).is_some());
-    let unacknowledged = existing.iter().filter_map(|case| alarm(case));
-    let unacknowledged = unacknowledged.filter(|alarm| alarm.acknowledged.is_none()).count();
-    let capacity = UNACKNOWLEDGED_MAX
-        .saturating_sub(unacknowledged)
-        .min(ALARMS_PER_KIND_MAX.saturating_sub(existing.len()));
-    let cases = existing.into_iter().chain(new.into_iter().take(capacity));
+    let cases = capped(ledger, overdue, |case| alarm_key(case.equipment.clone()));
     let cause = |case: &Inspection| {
         let (equipment, no, terminal, total) = (&case.equipment, case.no, &case.terminal, overdue.len());
         let detail = detail!(
@@ -200,5 +212,34 @@ fn capped_alarms(
         );
         (alarm_key(equipment.clone()), detail)
     };
-    cases.map(cause).collect()
+    cases.into_iter().copied().map(cause).collect()
+}
+
+/// Returns one alarm for each bill that documents wait for, if it is late or missing from its vessel's manifest.
+fn bill_alarms(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> Vec<(AlarmKey, Detail)> {
+    let manifested_calls = LazyCell::new(|| {
+        let cases = ledger.inspections_from(InspectionNo(0));
+        let settled = cases.filter(|case| now.millis_since(case.announced_at) > BILL_GRACE_MS);
+        let routings = settled
+            .map(|case| case.routing())
+            .filter(|routing| !routing.bills.is_empty());
+        let calls = routings.filter_map(|routing| routing.call().cloned());
+        BTreeMap::from_iter(calls.map(|call| (to_bytes(&call), call)))
+    });
+    let mut seen = BTreeSet::new();
+    let overdue = Vec::from_iter(ledger.cargo_without_bill().filter_map(|(cargo, received_at)| {
+        let key = AlarmKey::Manifest(cargo.equipment.clone());
+        let is_manifested = |call: &VesselCall| manifested_calls.values().any(|known| known.is_compatible_with(call));
+        let is_overdue = ledger.alarms().is_raised(&key)
+            || now.millis_since(cargo.ready_at.map_or(received_at, |at| at.max(received_at))) > deadlines.manifest_ms
+            || (now.millis_since(received_at) > BILL_GRACE_MS
+                && cargo.manifest.routing.call().is_some_and(is_manifested));
+        (is_overdue && seen.insert(key.clone())).then_some((key, cargo))
+    }));
+    let alarms = capped(ledger, &overdue, |(key, _)| key.clone()).into_iter();
+    Vec::from_iter(alarms.filter_map(|(key, cargo)| {
+        let (bill, terminal, total) = (cargo.manifest.joined_bill()?, &cargo.terminal, overdue.len());
+        let reference = cargo.manifest.document.as_ref()?.reference.as_deref().unwrap_or("-");
+        Some((key.clone(), detail!("bill-overdue", reference, terminal, bill, total)))
+    }))
 }

@@ -14,3 +14,5 @@ bill-cargo-needs-version = the cargo of bill { $bill } names no container, and j
 bill-cargo-in-exercise = an exercise must name its containers; add their numbers
 layout-container-mass-is-tare = the containers' masses look like their tares, so the bill's { $goods_kg } kg are used
 layout-container-mass-is-total = every container repeats the bill's { $goods_kg } kg, so they are counted once
+bill-overdue = document { $reference } at { $terminal } is not screened, because no container is known for its bill { $bill }; have the sender check that number, or ask the carrier for the manifest; bills overdue: { $total }
+bill-cargo-may-be-elsewhere = the goods of document { $reference } may be in another container of bill { $bill }, so check whether this container's own goods explain its measurements

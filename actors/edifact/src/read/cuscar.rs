@@ -187,6 +187,8 @@ struct ContainerLoad {
     masses_g: Vec<Option<u64>>,
     /// The mass of the consignments without goods items. Beside goods, they may be master bills that repeat them.
     undescribed_g: Option<u64>,
+    /// How many of the last `goods` may be in another container instead.
+    possible_count: usize,
 }
 
 #[derive(Debug, Default)]
@@ -761,7 +763,9 @@ impl Cuscar {
                     let undescribed_g = load.undescribed_g.filter(|_| load.masses_g.is_empty());
                     manifest.gross_mass_g = sum_if_known(load.masses_g.into_iter()).or(undescribed_g);
                 }
-                totals.bound(&mut manifest, &load.bills);
+                totals.bound(&mut manifest, &load.bills, equipment.joined_bill.is_none());
+                let possible = manifest.goods.iter().rev().take(load.possible_count);
+                manifest.routing.details.possible_goods = possible.map(|item| item.sequence).collect();
                 if let Some(bill) = equipment.joined_bill.take() {
                     manifest.join_by_bill(bill);
                 }

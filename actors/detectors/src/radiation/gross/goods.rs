@@ -54,15 +54,15 @@ impl NaturallyRadioactiveGoods {
             Some((heading, load_fraction))
         };
         let items: Vec<_> = manifest
-            .goods
-            .iter()
+            .certain_goods()
             .filter(|_| !manifest.empty)
             .filter_map(classify_item)
             .collect();
         let excess = |(heading, load_fraction): &(&str, f64)| full_load_excess(heading) * load_fraction;
         let (heading, _) = *items.iter().max_by(|a, b| excess(a).total_cmp(&excess(b)))?;
         let load_fraction: f64 = items.iter().map(|(_, load_fraction)| load_fraction).sum();
-        let fills_40_feet = manifest.size_type.starts_with(['4', 'L']) && items.len() == manifest.goods.len();
+        let fills_40_feet =
+            manifest.size_type.starts_with(['4', 'L']) && items.len() == manifest.certain_goods().count();
         Some(Self {
             heading,
             excess_max: items.iter().map(excess).sum::<f64>() / load_fraction.max(1.0),

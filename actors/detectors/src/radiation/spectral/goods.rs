@@ -43,7 +43,7 @@ pub fn find_radioactive_goods(manifest: &Manifest) -> Option<(&'static str, &'st
             .map(|(heading, describe)| (*heading, describe().to_string()))
             .collect()
     });
-    manifest.goods.iter().find_map(|item| {
+    manifest.certain_goods().find_map(|item| {
         ENGLISH
             .iter()
             .map(|(heading, reason)| (*heading, reason.as_str()))
@@ -84,6 +84,9 @@ mod tests {
             find_radioactive_goods(&manifest_with("6907")).map(|(heading, _)| heading),
             Some("6907")
         );
+        let mut elsewhere = manifest_with("6907");
+        elsewhere.routing.details.possible_goods = vec![0];
+        assert_eq!(find_radioactive_goods(&elsewhere), None);
         for code in ["610510", "", "31"] {
             assert_eq!(find_radioactive_goods(&manifest_with(code)), None);
         }

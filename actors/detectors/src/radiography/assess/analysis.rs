@@ -45,7 +45,6 @@ impl<'a> ImageAnalysis<'a> {
     ) -> Option<Self> {
         let scene = Scene::new(grid, load, view, grey_depth, manifest)?;
         let residual = anomaly::residual(&scene);
-        let declared_kg = declared_kg(manifest).filter(|_| load.mass_comparable);
         Some(Self {
             grid,
             load,
@@ -53,7 +52,7 @@ impl<'a> ImageAnalysis<'a> {
             packing: declared.packing,
             search_results: anomaly::find(grid, &scene, &residual, declared.packing),
             residual,
-            mass_comparison: declared_kg.map(|kg| MassComparison::new(load, scene.grey_depth, kg)),
+            mass_comparison: compare_mass(load, scene.grey_depth, manifest),
             contents: (manifest.empty && grid.is_located()).then(|| Contents::measure(&scene, load)),
             machinery: Machinery::measure(grid, load, &scene),
             scene,
@@ -67,9 +66,21 @@ impl<'a> ImageAnalysis<'a> {
 }
 
 /// Returns the declared mass of the goods, or `None` if it is missing or zero, or the container is declared empty.
-pub(super) fn declared_kg(manifest: &Manifest) -> Option<f64> {
+fn declared_kg(manifest: &Manifest) -> Option<f64> {
     let grams = manifest
         .declared_mass_g()
         .filter(|grams| *grams > 0 && !manifest.empty)?;
     Some(grams as f64 / 1_000.0)
+}
+
+/// Compares the load with its declared mass, or else with a bill's mass that it exceeds.
+fn compare_mass(load: &Load, grey_depth: GreyDepth, manifest: &Manifest) -> Option<MassComparison> {
+    match declared_kg(manifest) {
+        _ if !load.mass_comparable => None,
+        Some(kg) => Some(MassComparison::new(load, grey_depth, kg)),
+        None => {
+            let bound = MassComparison::new(load, grey_depth, manifest.mass_bound_g()? as f64 / 1_000.0);
+            (bound.excess_kg > 0.0 && bound.is_significant()).then_some(bound)
+        }
+    }
 }

@@ -11,6 +11,7 @@ use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::{GoodsItem, Manifest};
 
 use super::LinearMap;
+use crate::radiography::goods::expected_goods;
 use crate::radiography::signature::{LoadSignature, SIGNATURE_COMPONENTS};
 use crate::tree::{put_list, take_list};
 
@@ -50,9 +51,9 @@ pub struct GoodsMatcher {
 /// uncoded or absent.
 pub fn declared_heading(manifest: &Manifest) -> Option<u16> {
     let grams = |item: &GoodsItem| item.gross_mass_g.or(item.net_mass_g).filter(|grams| *grams > 0);
-    let all_have_mass = manifest.goods.iter().all(|item| grams(item).is_some());
+    let all_have_mass = expected_goods(manifest).all(|item| grams(item).is_some());
     let mut masses: BTreeMap<Option<u16>, f64> = BTreeMap::new();
-    for item in manifest.goods.iter().filter(|_| !manifest.empty) {
+    for item in expected_goods(manifest).filter(|_| !manifest.empty) {
         let digits = item.commodity_code.get(..4);
         let digits = digits.filter(|digits| digits.bytes().all(|byte| byte.is_ascii_digit()));
         let heading = digits.and_then(|digits| digits.parse().ok());

@@ -218,3 +218,25 @@ fn mass_estimate_from_8_bit_image_has_wide_tolerance() {
         "{result:?}"
     );
 }
+
+#[test]
+fn a_bills_mass_is_only_an_upper_limit() {
+    let noisy = |column: u32, row: u32| {
+        half_full(column, row)
+            + 0.004 * (f64::from((column * 7_919 + row * row * 1_047 + column * row * 31) % 1_009) / 1_009.0 - 0.5)
+    };
+    for (bill_g, code) in [
+        (3_000_000, FindingCode::MassOverDeclared),
+        (90_000_000, FindingCode::MassUnknown),
+    ] {
+        let mut manifest = rice_manifest();
+        manifest.goods[0].gross_mass_g = None;
+        manifest.share_mass(None, bill_g);
+        let result = interpret_load(noisy, &manifest);
+        assert!(finding_codes(&result).contains(&code), "{result:?}");
+        assert_eq!(
+            result.weights.for_family(ThreatFamily::Undeclared) > 0,
+            code == FindingCode::MassOverDeclared
+        );
+    }
+}

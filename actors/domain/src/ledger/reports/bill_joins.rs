@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 
 use super::RequestContext;
+use super::bill_copies::is_certain;
 use super::bills::{BillCargo, COMPARED_VISITS_MAX};
 use super::declarations::apply_revision;
 use crate::base::finding::{Finding, FindingCode, is_exercise};
@@ -26,6 +27,7 @@ use crate::ledger::{Decision, Ledger, Scope};
 use crate::log::command::{DocumentCommand, Revision, StoredDocument};
 use crate::log::event::Event;
 use crate::log::outcome::{Answer, Outcome};
+use crate::screening::air::{CarbonDioxideResult, Measurement};
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::report::Report;
 
@@ -37,7 +39,7 @@ impl BillCargo {
         self.bill.as_str().len() >= UNIQUE_BILL_LEN_MIN
     }
 
-    fn joined_copy(&self) -> PackedManifest {
+    pub(super) fn joined_copy(&self) -> PackedManifest {
         let mut copy = self.announcement.manifest.clone();
         copy.join_by_bill(self.bill.clone());
         if let Some(document) = &mut copy.document {
@@ -46,12 +48,12 @@ impl BillCargo {
         copy
     }
 
-    fn is_source_of(&self, document: &PackedManifest) -> bool {
+    pub(super) fn is_source_of(&self, document: &PackedManifest) -> bool {
         document.joined_bill().is_some() && document_reference(document) == Some(self.copy_reference.as_str())
     }
 
     /// Returns whether `document` puts its container on this cargo's bill. A joined copy does so for its house bills.
-    fn is_on_bill(&self, document: &PackedManifest) -> bool {
+    pub(super) fn is_on_bill(&self, document: &PackedManifest) -> bool {
         let mut bills = document.routing.bills.iter();
         let is_other_voyage =
             !self.has_unique_bill() && document.routing.same_call(&self.announcement.manifest.routing) == Some(false);
@@ -135,11 +137,8 @@ impl Ledger {
     }
 
     pub(super) fn open_visits_with<'a>(&'a self, cargo: &'a BillCargo) -> impl Iterator<Item = &'a Inspection> {
-        self.open_visits_near(&cargo.bill).filter(|case| {
-            case.individual_declarations()
-                .iter()
-                .any(|document| cargo.is_source_of(document))
-        })
+        self.open_visits_near(&cargo.bill)
+            .filter(|case| cargo.copy_in(case.individual_declarations()).is_some())
     }
 
     pub(super) fn ended_visits_for(&self, cargo: &BillCargo) -> Vec<EndedVisit> {
@@ -173,7 +172,7 @@ impl Ledger {
         let Some(cargo) = cargo else { return outcome };
         for visit in self.ended_visits_for(&cargo) {
             let report = Report {
-                content: cargo.joined_copy(),
+                content: self.copy_for(&cargo, &visit.equipment, &visit.declarations),
                 ..Report::from_announcement(&cargo.announcement)
             };
             self.advance_command_number();
@@ -245,12 +244,8 @@ impl Ledger {
     }
 
     fn needs_copy(&self, case: &Inspection, cargo: &BillCargo) -> bool {
-        if let Some(copy) = case
-            .individual_declarations()
-            .iter()
-            .find(|document| cargo.is_source_of(document))
-        {
-            return *copy != cargo.joined_copy();
+        if let Some(copy) = cargo.copy_in(case.individual_declarations()) {
+            return *copy != self.copy_for(cargo, &case.equipment, case.individual_declarations());
         }
         let is_on_bill = |case: &Inspection| case.accepted_documents().any(|document| cargo.is_on_bill(document));
         let others = || self.open_visits_near(&cargo.bill).filter(|other| is_on_bill(other));
@@ -293,13 +288,19 @@ impl Ledger {
             "bill",
             detail!("bill-cargo-joined", reference, bill),
         );
-        let index = case
-            .individual_declarations()
-            .iter()
-            .position(|document| cargo.is_source_of(document));
+        let documents = case.individual_declarations();
+        let copy = self.copy_for(cargo, &case.equipment, documents);
+        if cargo.copy_in(documents).is_some_and(is_certain) && !is_certain(&copy) && relies_on_goods(&case) {
+            let detail = detail!("bill-cargo-may-be-elsewhere", reference, bill);
+            let finding = Finding::typed(FindingCode::GoodsLate, "bill", detail);
+            if let Some(event) = self.new_findings_event(&case, vec![finding]) {
+                self.log_after(request, event);
+            }
+        }
+        let case = self.cases.get(no).unwrap_or(&case).clone();
+        let index = documents.iter().position(|document| cargo.is_source_of(document));
         let findings = [&[note], &cargo.announcement.findings[..]].concat();
-        if let Outcome::Refused(refusal) = self.change_copy(request, &case, Some(cargo.joined_copy()), index, findings)
-        {
+        if let Outcome::Refused(refusal) = self.change_copy(request, &case, Some(copy), index, findings) {
             let detail = detail!("bill-cargo-not-joined", reference, bill, cause = refusal.to_detail());
             let finding = Finding::typed(FindingCode::TextUnread, "bill", detail);
             let Some(event) = self.new_findings_event(&case, vec![finding]) else {
@@ -365,6 +366,22 @@ impl Ledger {
             );
         }
     }
+}
+
+/// Returns whether the declared goods explained a measurement.
+fn relies_on_goods(case: &Inspection) -> bool {
+    use FindingCode::{MagneticExplained, NaturalExplained, NqrLineExplained};
+    let mut findings = case.evidence.iter().flat_map(|recorded| &recorded.evidence.findings);
+    let explains = |air: &Measurement<'_>| {
+        CarbonDioxideResult::assess(air.gases, &case.manifest) == CarbonDioxideResult::Explained
+    };
+    case.air_measurements().iter().any(explains)
+        || findings.any(|item| {
+            matches!(
+                item.finding.code,
+                NaturalExplained | NqrLineExplained | MagneticExplained
+            )
+        })
 }
 
 /// Returns the cargo that is in force once `new` has arrived.

@@ -10,6 +10,8 @@ use crate::base::codec::{canonical, to_bytes};
 use crate::base::finding::Finding;
 use crate::base::id::{Digest, EntryNo, InspectionNo, Timestamp};
 use crate::base::text::Text;
+use crate::freight::consignments::has_house_bill;
+use crate::freight::document::DocumentKind;
 use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::manifest::{Announcement, Personal};
@@ -42,9 +44,11 @@ pub(super) struct BillCargo {
     /// The files that the cargo was read from, each with the record of its names.
     pub(super) originals: Vec<(Digest, Option<Digest>)>,
     received_at: Timestamp,
+    /// Whether a container of the bill has left. Such a visit may be forgotten before the cargo.
+    has_left: bool,
 }
 
-canonical!(struct BillCargo { id, bill, announcement, copy_reference, originals, received_at });
+canonical!(struct BillCargo { id, bill, announcement, copy_reference, originals, received_at, has_left });
 
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct BillVisit {
@@ -170,6 +174,12 @@ impl Bills {
     pub(in crate::ledger) fn end_visit(&mut self, no: InspectionNo, now: Timestamp) {
         if self.visits.contains_key(&no) {
             self.ended.push_back((now, no));
+            let unique = self
+                .cargo_for(no)
+                .filter(|cargo| cargo.has_unique_bill() && !cargo.has_left);
+            for id in Vec::from_iter(unique.map(|cargo| cargo.id)) {
+                self.cargo[&id].has_left = true;
+            }
         }
     }
 
@@ -188,6 +198,22 @@ impl Ledger {
             .cargo
             .values()
             .map(|cargo| &cargo.announcement)
+    }
+
+    /// Returns the house bills and declarations whose bill no carrier has declared, each with the time of its receipt.
+    pub(crate) fn cargo_without_bill(&self) -> impl Iterator<Item = (&Announcement, Timestamp)> {
+        let bills = &self.reconciliation.bills;
+        let is_break_bulk = |cargo: &BillCargo| {
+            let manifest = &cargo.announcement.manifest;
+            DocumentKind::of(manifest) != DocumentKind::Declaration && !has_house_bill(manifest)
+        };
+        let waiting = bills.cargo.values().filter(move |cargo| {
+            !cargo.has_left
+                && self.open_visits_with(cargo).next().is_none()
+                && !bills.cargo_under(&cargo.announcement.equipment).any(is_break_bulk)
+                && self.ended_visits_for(cargo).is_empty()
+        });
+        waiting.map(|cargo| (&cargo.announcement, cargo.received_at))
     }
 
     /// Returns the personal records that [`Self::bill_cargo`] needs for containers that are announced later.
@@ -234,6 +260,7 @@ impl Ledger {
         let earlier = replaces.and_then(|id| bills.remove_cargo(id));
         let Some(announcement) = cargo else { return };
         let manifest = &announcement.manifest;
+        let has_left = earlier.as_ref().is_some_and(|cargo| cargo.has_left);
         let (id, copy_reference, mut originals) = if let Some(earlier) = earlier {
             (earlier.id, earlier.copy_reference, earlier.originals)
         } else {
@@ -244,14 +271,17 @@ impl Ledger {
         let names = manifest.routing.details.link.as_ref().and_then(|link| link.names);
         originals.truncate(ORIGINALS_MAX - 1);
         originals.extend(manifest.document.as_ref().map(|document| (document.digest, names)));
-        bills.insert_cargo(BillCargo {
+        let mut cargo = BillCargo {
             id,
             bill,
             announcement,
             copy_reference,
             originals,
             received_at: self.now,
-        });
+            has_left,
+        };
+        cargo.has_left = has_left || !self.ended_visits_for(&cargo).is_empty();
+        self.reconciliation.bills.insert_cargo(cargo);
         self.expire_bills();
     }
 

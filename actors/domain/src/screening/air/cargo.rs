@@ -144,7 +144,7 @@ fn without_further_codes(manifest: &Manifest) -> Manifest {
 /// If the goods explain carbon dioxide, returns the words that contributed. A commodity code overrules an emitter's name.
 fn explanation(manifest: &Manifest, read: fn(&str) -> NamedSources) -> Option<BTreeSet<String>> {
     let (mut words, mut is_cargo, mut emitting_g) = (BTreeSet::new(), false, 0_u64);
-    for item in manifest.goods.iter().filter(|_| !manifest.empty) {
+    for item in manifest.certain_goods().filter(|_| !manifest.empty) {
         let NamedSources { dry_ice, emitter } = read(&item.description);
         let emitter = emitter.filter(|_| item.commodity_code.is_empty());
         is_cargo |= dry_ice.is_some()

@@ -3,6 +3,7 @@
 use super::Measurements;
 use crate::base::detail::{Detail, Value};
 use crate::base::finding::{Finding, FindingCode};
+use crate::freight::manifest::packed::PackedManifest;
 use crate::screening::images::is_defective;
 use crate::screening::inspection::{Inspection, Ruling, Stage};
 use crate::sensing::evidence::{DetectionCapability, Evidence, Modality};
@@ -125,6 +126,18 @@ impl Inspection {
                 }
             };
         (!is_determined).then_some(finding)
+    }
+
+    /// Returns the one of an amendment's `findings` that makes the mass impossible, or a measured value unreadable.
+    pub(crate) fn value_lost_by<'a>(&self, merged: &PackedManifest, findings: &'a [Finding]) -> Option<&'a Finding> {
+        DeclaredValue::ALL.into_iter().find_map(|value| {
+            let finding = findings.iter().find(|finding| value.is_reported_by(finding))?;
+            let mut amended = self.clone();
+            (amended.manifest, amended.findings) = (merged.clone(), vec![finding.clone()]);
+            let is_lost = self.undetermined_value(value).is_none() && amended.undetermined_value(value).is_some();
+            let is_measured = || Measurements::of(self, None).first_compared_with(value).is_some();
+            (is_lost && (finding.code == FindingCode::MassImpossible || is_measured())).then_some(finding)
+        })
     }
 
     fn undetermined_values(&self) -> impl Iterator<Item = DeclaredValue> {

@@ -1,10 +1,12 @@
 //! Tests masses and documents that belong to a whole bill of lading.
 
+use portcullis_domain::air::words_explaining_carbon_dioxide;
 use portcullis_domain::checks::{CheckKind, CheckState, NotMadeReason};
 use portcullis_domain::detail;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::{Modality, SampleFinding};
 use portcullis_domain::id::SampleNo;
+use portcullis_domain::overdue::{Deadlines, alarm_changes};
 use portcullis_domain::routing::BillNo;
 use portcullis_driver::build;
 
@@ -314,4 +316,167 @@ fn an_impossible_mass_is_reported_and_an_officer_reads_it_after_a_weighing() {
         ..cuscar("M", COFFEE, 48)
     };
     assert_eq!(flat_rack.discard_impossible_mass(), None);
+}
+
+#[test]
+fn amending_to_an_impossible_mass_revokes_the_release() {
+    let mut port = port_with_weighbridge();
+    send(&mut port, CONTAINER, manifest("1"));
+    assert_eq!(port.pass(CONTAINER, SCANNING_LANE), Ok(Stage::Released));
+    let mut request = ExternalBody::Document(DocumentCommand::Declare {
+        announcement: announcement(Manifest {
+            gross_mass_g: Some(115_000_000),
+            ..manifest("1")
+        }),
+        revision: Revision::Replacement,
+    });
+    port.ledger.discard_impossible_mass(&mut request);
+    port.external("tos", request).unwrap();
+    assert_eq!(port.stage(CONTAINER), Stage::UnderReview);
+    port.assert_consistent();
+}
+
+const TILES: &str = "690721";
+
+fn carrying(code: &str) -> Manifest {
+    let mut master = manifest("1");
+    master.goods[0].commodity_code = code.into();
+    master
+}
+
+fn entry_for_master(code: &str, tonnes: u64) -> Manifest {
+    let mut entry = house("E1", code, tonnes);
+    entry.document.as_mut().unwrap().format = "wco-dm/3.6".into();
+    entry.routing.bills.truncate(1);
+    entry
+}
+
+#[test]
+fn joined_goods_explain_carbon_dioxide_only_in_a_container_that_must_hold_them() {
+    let containers = [CONTAINER, CONTAINER_2, CONTAINER_3];
+    for (count, tonnes, explains) in [(1, 5, true), (2, 5, false), (2, 24, true), (3, 24, false)] {
+        for position in 0..=count {
+            let (mut port, mut fruit) = (port_without_scan_budget(Version::V7), house("H1", "", tonnes));
+            fruit.goods[0].description = "FRESH BANANAS".into();
+            for container in &containers[..position] {
+                send(&mut port, container, carrying(TILES));
+            }
+            send_for_bill(&mut port, fruit);
+            for container in &containers[position..count] {
+                send(&mut port, container, carrying(TILES));
+            }
+            for case in containers[..count].iter().map(|container| port.case(container)) {
+                let words = words_explaining_carbon_dioxide(&case.manifest);
+                assert_eq!(
+                    (case.manifest.goods.len(), !words.is_empty()),
+                    (2, explains),
+                    "{count} {tonnes} {position}"
+                );
+            }
+            port.assert_consistent();
+        }
+    }
+}
+
+#[test]
+fn a_further_container_revokes_a_release_that_joined_goods_explained() {
+    for (is_explained, stage) in [(true, Stage::UnderReview), (false, Stage::Released)] {
+        let mut port = port_with_weighbridge();
+        send_for_bill(&mut port, house("H1", TILES, 5));
+        send(&mut port, CONTAINER, manifest("1"));
+        let passed = port.pass_with(CONTAINER, SCANNING_LANE, |evidence| {
+            evidence.findings.extend(is_explained.then(|| SampleFinding {
+                sample: SampleNo(0),
+                finding: Finding::typed(FindingCode::NaturalExplained, "gamma", detail!("gamma-consistent")),
+            }));
+        });
+        assert_eq!(passed, Ok(Stage::Released));
+        send(&mut port, CONTAINER_2, manifest("1"));
+        assert_eq!(port.stage(CONTAINER), stage);
+        port.assert_consistent();
+    }
+}
+
+#[test]
+fn a_declaration_of_part_of_a_bill_does_not_contradict_its_other_containers() {
+    for (code, tonnes, stage) in [
+        (TILES, 12, Stage::Released),
+        (TILES, 24, Stage::Queued),
+        (RIFLES, 12, Stage::Queued),
+    ] {
+        for has_left in [false, true] {
+            let mut port = port_without_scan_budget(Version::V7);
+            send(&mut port, CONTAINER, manifest("1"));
+            send(&mut port, CONTAINER_2, carrying(TILES));
+            if has_left {
+                port.depart(CONTAINER_2).unwrap();
+            }
+            send_for_bill(&mut port, entry_for_master(code, tonnes));
+            assert_eq!(port.profile_and_select(CONTAINER), stage, "{code} {tonnes} {has_left}");
+            assert_eq!(
+                blockers(&port, CONTAINER).contains(&Blocker::Contradiction),
+                stage == Stage::Queued
+            );
+            assert_eq!(port.case(CONTAINER).manifest.parties.len(), 1);
+            port.assert_consistent();
+        }
+    }
+}
+
+fn alarm_count_after(port: &mut Port, hours: u64) -> usize {
+    let deadlines = Deadlines {
+        manifest_ms: DAY_MS,
+        storage_ms: 90 * DAY_MS,
+    };
+    let now = port.ledger.now().plus_millis(hours * DAY_MS / 24);
+    for change in alarm_changes(&port.ledger, deadlines, now) {
+        port.cluster(change).unwrap();
+    }
+    port.ledger
+        .alarms()
+        .iter()
+        .filter(|(key, _)| key.kind() == "manifest")
+        .count()
+}
+
+fn under(bill: &str, mut manifest: Manifest) -> Manifest {
+    manifest.routing.bills[0].number = bill.parse().unwrap();
+    manifest.join_by_bill(bill.parse().unwrap());
+    manifest
+}
+
+#[test]
+fn a_bill_that_its_vessels_manifest_lacks_has_an_alarm_until_it_arrives() {
+    let mut port = port_without_scan_budget(Version::V7);
+    for number in ["H1", "H2"] {
+        send_for_bill(&mut port, under("LINE260001", house(number, COFFEE, 6)));
+    }
+    assert_eq!(alarm_count_after(&mut port, 2), 0);
+    send(&mut port, CONTAINER, manifest("1"));
+    assert_eq!([0, 2].map(|hours| alarm_count_after(&mut port, hours)), [0, 1]);
+    let mut master = manifest("1");
+    master.routing.bills[0].number = "LINE260001".parse().unwrap();
+    send(&mut port, CONTAINER_2, master);
+    assert_eq!(alarm_count_after(&mut port, 2), 0);
+    port.depart(CONTAINER_2).unwrap();
+    port.wait(40 * DAY_MS);
+    send(&mut port, CONTAINER_3, manifest("2"));
+    assert_eq!(alarm_count_after(&mut port, 2), 0, "the cargo outlives the visit");
+    port.assert_consistent();
+}
+
+#[test]
+fn overdue_bills_have_few_alarms_and_break_bulk_has_none() {
+    let mut port = port_without_scan_budget(Version::V7);
+    send_for_bill(&mut port, under("B-1", manifest("1")));
+    send_for_bill(&mut port, entry_for_master(COFFEE, 12));
+    assert_eq!(alarm_count_after(&mut port, 25), 0);
+    for number in 0..25 {
+        send_for_bill(&mut port, under(&format!("X-{number}"), house("H1", COFFEE, 1)));
+    }
+    assert_eq!(
+        [23, 25, 26].map(|hours| alarm_count_after(&mut port, hours)),
+        [0, 20, 20]
+    );
+    port.assert_consistent();
 }

@@ -274,6 +274,7 @@ impl Cuscar {
                 let own_count = load.bills.len();
                 load.add(items, None, budget)?;
                 load.bills.truncate(own_count);
+                load.possible_count = items.len();
                 for party in parties {
                     budget
                         .manifest_bytes

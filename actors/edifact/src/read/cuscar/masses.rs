@@ -17,6 +17,8 @@ const SHARE_MAX_G: u64 = 45_000_000;
 /// The mass of each bill over all its containers, and that of the whole message.
 pub(super) struct TotalMasses {
     by_bill: BTreeMap<BillNo, Option<u64>>,
+    /// For a bill without a mass, the total of all bills under its CNI.
+    by_group: BTreeMap<BillNo, Option<u64>>,
     message_g: Option<u64>,
 }
 
@@ -126,11 +128,33 @@ impl TotalMasses {
             }
         }
         let message_g = sum_if_known(laden.map(|consignment| consignment.shared_mass_g));
-        Self { by_bill, message_g }
+        let mut by_group = BTreeMap::new();
+        for group in consignments.chunk_by(|_, next| next.has_previous_bill) {
+            // If later bills have totals too, the first may be only that of the first bill.
+            let is_total =
+                !group[0].total_follows_bill && group[1..].iter().all(|next| next.summary.mass_g().is_none());
+            let total_g = group[0]
+                .summary
+                .item
+                .gross_mass_g
+                .filter(|_| is_total && (group.len() > 1 || !group[0].total_spans_bills));
+            let bills = group
+                .iter()
+                .flat_map(|part| part.goods.iter().filter_map(move |goods| part.bill_of(goods)));
+            for bill in BTreeSet::from_iter(bills) {
+                let sum = by_group.entry(bill).or_insert(Some(0));
+                *sum = sum_if_known([*sum, total_g].into_iter());
+            }
+        }
+        Self {
+            by_bill,
+            by_group,
+            message_g,
+        }
     }
 
     /// Gives a manifest without a mass the totals that bound it. `bills` has the bill of each goods item.
-    pub(super) fn bound(&self, manifest: &mut Manifest, bills: &[Option<BillNo>]) {
+    pub(super) fn bound(&self, manifest: &mut Manifest, bills: &[Option<BillNo>], is_container: bool) {
         if manifest.declared_mass_g().is_some() || bills.is_empty() {
             return;
         }
@@ -140,12 +164,17 @@ impl TotalMasses {
                 .filter(|(item, _)| item.gross_mass_g.is_none())
                 .map(|(_, bill)| bill),
         );
-        let totals = unweighed
-            .into_iter()
-            .map(|bill| Some((bill.clone(), (*self.by_bill.get(bill.as_ref()?)?)?)));
-        let totals = totals
-            .collect::<Option<Vec<_>>>()
-            .or(self.message_g.map(|grams| vec![(None, grams)]));
+        let totals_or = |fallback: &BTreeMap<BillNo, Option<u64>>| -> Option<Vec<_>> {
+            let total_g = |bill: &BillNo| self.by_bill.get(bill)?.or_else(|| *fallback.get(bill)?);
+            unweighed
+                .iter()
+                .map(|&bill| Some((bill.clone(), total_g(bill.as_ref()?)?)))
+                .collect()
+        };
+        let totals = totals_or(&BTreeMap::new())
+            .or(self.message_g.map(|grams| vec![(None, grams)]))
+            // Cargo without a container would seem to account for the other bills too.
+            .or_else(|| totals_or(&self.by_group).filter(|_| is_container));
         for (bill, grams) in totals.into_iter().flatten() {
             manifest.share_mass(bill, grams);
         }

@@ -120,6 +120,16 @@ fn a_mass_at_any_level_is_kept_and_counted_once() {
             "CNT+7:80'RFF+BH:H101'CNT+7:30'GID+1'SGP+A1'RFF+BH:H102'CNT+7:50'GID+1'SGP+B2'",
             "30 50",
         ),
+        (
+            "CUSCAR",
+            "CNT+7:80'RFF+BH:H101'GID+1'SGP+A1'RFF+BH:H102'GID+1'SGP+B2'",
+            "<80 <80",
+        ),
+        (
+            "CUSCAR",
+            "RFF+BH:H101'CNT+7:30'GID+1'SGP+A1'RFF+BH:H102'GID+1'SGP+B2'",
+            "30 ?",
+        ),
     ] {
         let body = format!("CNI+1+EXL100'{}", body.replace('=', "MEA+AAE+G+KGM:"));
         assert_eq!(masses(&items(kind, &body)), expected, "{body}");
@@ -143,6 +153,16 @@ fn goods_without_a_container_count_for_those_of_their_bill() {
         assert_eq!(Vec::from_iter(found.iter().map(goods_text)), ["Tea|Rifles", ""]);
         assert!(found.iter().all(|item| item.findings.is_empty()));
     }
+}
+
+#[test]
+fn goods_without_a_container_or_bill_are_not_certain() {
+    let found = items("CUSCAR", &format!("{TEA}CNI+2'{RIFLES}"));
+    assert_eq!(goods_text(&found[0]), "Tea|Rifles");
+    let certain = manifest(&found[0])
+        .certain_goods()
+        .map(|item| item.description.as_str());
+    assert_eq!(Vec::from_iter(certain), ["Tea"]);
 }
 
 #[test]
