@@ -10,6 +10,8 @@
 //! A missing mass, code or seal adds no weight, since many sources have no field for it. At worst, the manifest loses
 //! the negative weight that a complete declaration earns.
 
+use std::sync::LazyLock;
+
 use portcullis_documents::dangerous_goods::{is_explosive, is_radioactive};
 use portcullis_domain::detail;
 use portcullis_domain::detail::Detail;
@@ -18,10 +20,14 @@ use portcullis_domain::evidence::{DetectionCapability, ThreatFamily, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::{GoodsItem, Manifest};
 
+use super::VagueGoods;
 use crate::interpretation::Interpretation;
 
 /// Maximum absolute weight of all rules combined for one family, in milli-decibans.
 pub const RULE_WEIGHT_CAP: i32 = 6_000;
+
+/// Omits the port's own terms, because a weight must be reproducible from the log.
+static VAGUE_GOODS: LazyLock<VagueGoods> = LazyLock::new(|| VagueGoods::new(&[]));
 
 /// A rule that applies to a manifest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -124,6 +130,13 @@ pub fn matching_rules(manifest: &Manifest, equipment: &EquipmentId) -> Vec<Match
         undeclared,
         1_000,
     );
+    let is_unidentified = any_item(has_invalid_code)
+        && VAGUE_GOODS
+            .classify(manifest)
+            .vague
+            .iter()
+            .any(|index| has_invalid_code(&goods[*index]));
+    add_if(is_unidentified, "a vague goods description", undeclared, 1_500);
     add_if(
         any_item(|item| !item.commodity_code.is_empty() && has_invalid_code(item)),
         "a malformed commodity code",
@@ -329,6 +342,21 @@ mod tests {
         }));
         let result = score(&manifest, &equipment_id());
         assert_eq!(result.weights.for_family(ThreatFamily::Nuclear), RULE_WEIGHT_CAP);
+    }
+
+    #[test]
+    fn vague_goods_without_a_code_are_evidence() {
+        for (description, weight) in [("GENERAL CARGO FREIGHT PREPAID", 1_500), ("SAID TO CONTAIN COCOA", 0)] {
+            let mut manifest = cocoa_manifest();
+            manifest.goods[0].commodity_code = "".into();
+            manifest.goods[0].description = description.into();
+            assert_eq!(
+                score(&manifest, &equipment_id())
+                    .weights
+                    .for_family(ThreatFamily::Undeclared),
+                weight
+            );
+        }
     }
 
     #[test]

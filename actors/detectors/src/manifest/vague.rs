@@ -1,14 +1,14 @@
 //! Detects goods descriptions that are too vague to identify the goods.
 //!
-//! The check produces a finding and a risk indicator. Neither is evidence, so a port's custom terms never change a
-//! recommendation.
+//! The check produces a finding and a risk indicator. Only the built-in terms also count as evidence, so a port's
+//! custom terms never change a recommendation.
 
 use std::collections::BTreeSet;
 
 use portcullis_domain::detail;
 use portcullis_domain::detail::Value;
 use portcullis_domain::finding::{Finding, FindingCode};
-use portcullis_domain::goods_text::GoodsText;
+use portcullis_domain::goods_text::{GoodsText, singular};
 use portcullis_domain::manifest::Manifest;
 
 /// Words that apply to any goods or to a whole industry.
@@ -152,19 +152,6 @@ impl VagueGoods {
 /// Returns the words of a description that name its goods, in the singular.
 pub(super) fn normalised_words(description: &str) -> Vec<String> {
     GoodsText::read(description).words().map(singular).collect()
-}
-
-pub(super) fn singular(word: &str) -> String {
-    match (
-        word.strip_suffix("ies"),
-        word.strip_suffix("xes"),
-        word.strip_suffix('s'),
-    ) {
-        (Some(stem), ..) if stem.len() > 1 => format!("{stem}y"),
-        (_, Some(stem), _) => format!("{stem}x"),
-        (.., Some(stem)) if stem.len() > 2 && !stem.ends_with('s') => stem.to_owned(),
-        _ => word.to_owned(),
-    }
 }
 
 #[cfg(test)]

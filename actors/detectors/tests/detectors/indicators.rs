@@ -134,6 +134,7 @@ fn vague_and_undeclared_goods_outrank_ordinary_ones() {
         ("GIFTS", "950300", "goods-vague"),
         ("TEA\nGENERAL CARGO", "", "goods-vague"),
         ("RIFLES AND AMMUNITION", "", "controlled-undeclared"),
+        ("TOYS ATTN: LI CIGARETTES", "", "controlled-undeclared"),
         ("TOYS, RIFLES", "", "controlled-undeclared"),
         ("CIGARETTES", "48183000", "controlled-undeclared"),
         ("CIGARETTES HS CODE 240220", "48183000", "controlled-undeclared"),

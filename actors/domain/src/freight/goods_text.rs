@@ -3,20 +3,23 @@
 //! Carriers put all of these between stock phrases, and break lines anywhere, even inside a word or number.
 //!
 //! The ledger's rules use the result from cluster version 7. Any change to it, including an edit of the lists in
-//! `goods_text/phrases`, therefore needs a new [`Rule`](crate::version::Rule). The reader avoids the standard library's
+//! `goods_text/phrases` and `listed.rs`,
+//! therefore needs a new [`Rule`](crate::version::Rule). The reader avoids the standard library's
 //! Unicode tables, which depend on the compiler.
 
 mod codes;
 mod contacts;
 pub(crate) mod intake;
+mod listed;
 mod tokens;
 mod vocabulary;
 mod words;
 
 use self::contacts::Contact;
 pub use self::intake::apply;
+pub use self::listed::{ListedGoods, singular};
 pub(crate) use self::vocabulary::Class;
-pub(crate) use self::words::{Link, Word};
+pub(crate) use self::words::{Link, Word, affirms};
 
 /// The parts of a goods description.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

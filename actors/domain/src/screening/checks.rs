@@ -12,6 +12,7 @@ use crate::base::detail::Detail;
 use crate::base::finding::FindingCode;
 use crate::base::id::{DeviceId, LaneId};
 use crate::freight::manifest::PartyRole;
+use crate::screening::comparison::Coverage;
 use crate::screening::gate::is_contradiction;
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::{Policy, Tier};
@@ -326,6 +327,14 @@ impl Inspection {
             Check {
                 required: true,
                 ..check.not_made(NotMadeReason::DeclarationUnreadable)
+            }
+        } else if Coverage::of(self.individual_declarations()).has_unmatched_item {
+            Check {
+                required: false,
+                ..check.with(
+                    CheckState::NotMade(NotMadeReason::NotDeclared),
+                    detail!("check-goods-unmatched"),
+                )
             }
         } else {
             check.with(CheckState::Passed, detail!("check-goods-passed"))

@@ -10,12 +10,14 @@
 //! goods.
 
 mod baseline;
+mod coverage;
 mod goods;
 mod reading;
 
 use std::collections::BTreeSet;
 
 pub(crate) use self::baseline::Baseline;
+pub(crate) use self::coverage::Coverage;
 use self::goods::Strictness;
 pub(crate) use self::reading::TextReading;
 use crate::base::detail::{Detail, ToValue, Value};
@@ -202,10 +204,10 @@ impl VisitDocuments<'_> {
                     .unwrap_or_else(|| merge_as_one_load(self.declarations));
                 let released = earlier_version
                     .map_or_else(|| self.released_load(), |document| self.first_version(document).clone());
-                let strictness = if self.selection_depends_on_goods {
-                    Strictness::Strict
-                } else {
-                    Strictness::CodesOnly
+                let strictness = match (self.selection_depends_on_goods, earlier_version) {
+                    (true, Some(_)) => Strictness::Strict,
+                    (true, None) => Strictness::CodeOrWords,
+                    (false, _) => Strictness::CodesOnly,
                 };
                 match lacks_cargo_info(&known) {
                     true => Vec::new(),
@@ -333,6 +335,10 @@ impl VisitDocuments<'_> {
             goods::disagreements(declarations, self.compares_headings, self.reading)
                 .map(|detail| Discrepancy::declared(Difference::Goods, detail)),
         );
+        if self.reading == TextReading::Parsed {
+            let omitted = Coverage::of(declarations).omissions.into_iter();
+            discrepancies.extend(omitted.map(|detail| Discrepancy::declared(Difference::Goods, detail)));
+        }
         discrepancies
     }
 

@@ -2,11 +2,13 @@
 
 use macro_rules_attribute::apply;
 use portcullis_domain::air::{AirCheck, words_explaining_carbon_dioxide};
+use portcullis_domain::checks::CheckKind;
 use portcullis_domain::command::{DocumentCommand, ExternalBody, Revision, TargetingCommand, VisitCommand};
 use portcullis_domain::evidence::Score;
 use portcullis_domain::gas::GasReading;
 use portcullis_domain::inspection::Stage;
 use portcullis_domain::manifest::Manifest;
+use portcullis_domain::routing::{Bill, BillNo};
 use portcullis_domain::selection::Channel;
 use portcullis_domain::targeting::{BinaryOp, Condition, Expr, Field, Quantifier, RuleSpec};
 use portcullis_domain::version::{Rule, Version};
@@ -142,6 +144,85 @@ fn a_manifest_of_cigarettes_contradicts_a_declaration_of_napkins(version: Versio
     }
 }
 
+fn manifest_with(items: &[(&str, &str)]) -> Manifest {
+    let mut manifest = document(CUSCAR, "", "");
+    manifest.goods = items
+        .iter()
+        .flat_map(|(code, text)| document(CUSCAR, code, text).goods)
+        .collect();
+    for item in &mut manifest.goods[1..] {
+        item.gross_mass_g = Some(0);
+    }
+    manifest
+}
+
+#[test]
+fn the_goods_check_passes_only_if_the_declaration_accounts_for_every_item() {
+    for (items, expected) in [
+        (&[("240220", "CIGARETTES"), ("", "TISSUES")][..], "failed"),
+        (&[("481830", "NAPKINS"), ("240220", "")], "failed"),
+        (&[("", "CIGARETTES")], "failed"),
+        (&[("481830", "NAPKINS AND RIFLES")], "failed"),
+        (&[("", "SERVIETTES")], "not_made"),
+        (&[("", "NAPKINS, NO ALCOHOL OR TOBACCO")], "not_made"),
+        (&[("", "CIGAR BANDS, WIPES FOR RIFLES")], "not_made"),
+        (&[("481830", "NAPKINS"), ("392410", "CUPS")], "not_made"),
+        (&[("", "20 CARTONS OF NAPKINS")], "passed"),
+        (&[("4818", "SERVIETTES"), ("", "FREIGHT PREPAID")], "passed"),
+    ] {
+        let documents = [manifest_with(items), document(DECLARATION, "48183000", "PAPER NAPKINS")];
+        for first in [0, 1] {
+            let mut port = Port::without_budget(Version::NEWEST);
+            submit(&mut port, documents[first].clone());
+            let is_released = submit(&mut port, documents[1 - first].clone());
+            let checks = port.ledger.checks(&port.case(CONTAINER));
+            let goods = checks.iter().find(|check| check.kind == CheckKind::Goods).unwrap();
+            assert_eq!(
+                (goods.state.as_str(), is_released),
+                (expected, expected != "failed"),
+                "{items:?}"
+            );
+        }
+    }
+}
+
+#[apply(from_v6!)]
+fn a_declaration_need_not_list_the_goods_of_another_bill(version: Version) {
+    let bills = ["AAA111", "BBB222"].map(|number| Bill {
+        number: BillNo::new(number).unwrap(),
+        house: false,
+    });
+    let mut manifest = manifest_with(&[("481830", "NAPKINS"), ("240220", "CIGARETTES")]);
+    manifest.routing.bills = bills.to_vec();
+    manifest.routing.details.goods_bills = bills.iter().map(|bill| Some(bill.number.clone())).collect();
+    for (bill, is_released) in bills.into_iter().zip([true, !reads_text(version)]) {
+        let mut declaration = document(DECLARATION, "48183000", "NAPKINS");
+        declaration.routing.bills = vec![bill];
+        let mut port = Port::without_budget(version);
+        assert!(submit(&mut port, manifest.clone()));
+        assert_eq!(submit(&mut port, declaration), is_released);
+    }
+}
+
+#[test]
+fn revised_words_are_compared_wherever_the_code_is() {
+    for (first, amended, is_released) in [
+        ("TOYS", "TOYS AND IVORY", false),
+        ("PUZZLES", "PUZLES FREIGHT PREPAID", true),
+        ("", "TOYS", true),
+        ("", "RIFLES", false),
+    ] {
+        for places in [[0, 0], [0, 1], [1, 0], [1, 1]] {
+            let mut port = Port::without_budget(Version::NEWEST);
+            let results = [(first, places[0]), (amended, places[1])].map(|(words, place)| {
+                let (field, suffix) = [("950300", ""), ("", " HS CODE 950300")][place];
+                submit(&mut port, document(CUSCAR, field, &format!("{words}{suffix}")))
+            });
+            assert_eq!(results, [true, is_released], "{amended} {places:?}");
+        }
+    }
+}
+
 #[apply(from_v6!)]
 fn a_changed_code_in_the_text_is_no_typing_error(version: Version) {
     for amended in ["CHEMICALS HS CODE 284440 UN 3077", "CHEMICALS HS CODE 283329 UN 2915"] {
@@ -173,6 +254,7 @@ fn nothing_hides_goods_from_a_rule_on_the_description(version: Version) {
     for (text, is_released) in [
         ("TOYS NO RIFLES", false),
         ("TOYS ATTN: RIFLES", false),
+        ("TOYS ATTN: LI RIFLESCOPES", false),
         ("TOYS RIF LES", !reads_text(version)),
         ("TARIF LESSONS ATTN: IVO TOLVANE", true),
     ] {

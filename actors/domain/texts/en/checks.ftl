@@ -6,6 +6,7 @@ check-device-fault = The device was not working properly.
 check-empty-passed = It is declared empty, and the image shows no load.
 check-failed = Found: { $finding }.
 check-goods-passed = The declared contents were scored, and no document contradicts them.
+check-goods-unmatched = Some of the manifest's goods match the other documents by neither code nor description.
 check-identity-assigned = The record was assigned to this container by an officer, or by its time or number.
 check-identity-passed = The number reported at the lane matches { $container }.
 check-image-passed = The image was scored against the declaration and the policy's limits.

@@ -18,7 +18,7 @@ const LAST_HEADINGS: [usize; 100] = [
 const UN_NUMBERS: RangeInclusive<u16> = 4..=3599;
 const CODE_DIGITS_MAX: usize = 12;
 /// The most words between a label or code and the next code.
-const GOODS_WORDS_MAX: usize = 4;
+const GOODS_WORDS_MAX: usize = 8;
 
 /// Takes the labels and their values. Returns the commodity codes and the UN numbers.
 pub(super) fn take(tokens: &mut [Token<'_>]) -> (Vec<String>, Vec<u16>) {
@@ -41,7 +41,10 @@ pub(super) fn take(tokens: &mut [Token<'_>]) -> (Vec<String>, Vec<u16>) {
             mark_taken(&mut tokens[label..end]);
         }
         if tokens[label].is(&[Class::Code]) {
-            take_codes_after_goods(tokens, end, end == start && tokens[label].text.len() > 3, &mut codes);
+            let is_clear = tokens[label].text.len() > 3
+                || start > label + 1
+                || tokens.get(start).is_some_and(|next| next.gap.contains(':'));
+            take_codes_after_goods(tokens, end, end == start && is_clear, &mut codes);
             if end == start && tokens[label].punctuation() == "(" {
                 take_code_before(tokens, label, &mut codes);
             }
@@ -50,8 +53,8 @@ pub(super) fn take(tokens: &mut [Token<'_>]) -> (Vec<String>, Vec<u16>) {
     (distinct(codes), distinct(numbers))
 }
 
-/// Takes codes that follow the names of their goods: `HS CODE CHAIRS 9401.61 TABLES 9403.60`. They must have dots,
-/// unless the label still `lacks_value`.
+/// Takes codes that follow the names of their goods: `HS CODE CHAIRS 9401.61 TABLES 9403.60`. They must have dots or
+/// resemble the previous code, unless the label still `lacks_value`.
 fn take_codes_after_goods(tokens: &mut [Token<'_>], mut from: usize, mut lacks_value: bool, codes: &mut Vec<String>) {
     let other_labels = [
         Class::Code,
@@ -59,13 +62,18 @@ fn take_codes_after_goods(tokens: &mut [Token<'_>], mut from: usize, mut lacks_v
         Class::Reference,
         Class::NumberSign,
         Class::Phone,
+        Class::Person,
+        Class::WeakPerson,
         Class::Stock,
         Class::Unit,
         Class::Filler,
     ];
     loop {
         let start = skip(tokens, from, |token| {
-            !token.is_number() && (token.text.len() == 1 || token.text == "is" || !token.is(&other_labels))
+            !token.is_number()
+                && (token.text.len() == 1
+                    || matches!(token.text.as_str(), "is" | "the" | "set" | "sets")
+                    || !token.is(&other_labels))
         });
         let Some(first) = tokens
             .get(start)
@@ -76,7 +84,15 @@ fn take_codes_after_goods(tokens: &mut [Token<'_>], mut from: usize, mut lacks_v
         let dots = skip(tokens, start + 1, |token| token.is_number() && token.gap == ".") - start - 1;
         // A single dot could be a decimal point, so the previous code must have been written alike.
         let is_dotted = first.text.len() == 4 && (dots > 1 || (dots == 1 && tokens[from - 1].gap == "."));
-        if !(1..=GOODS_WORDS_MAX).contains(&(start - from)) || !(lacks_value || is_dotted) || is_quantity(tokens, start)
+        let is_alike = tokens[from - 1].text.len() == first.text.len()
+            && tokens[from - 1].is_number()
+            && first.text.len() >= 6
+            && (first.text[..2] == tokens[from - 1].text[..2]
+                || matches!(first.punctuation(), ")" | ")," | ";")
+                || (first.punctuation() == "," && first.text.len() >= 8));
+        if !(1..=GOODS_WORDS_MAX).contains(&(start - from))
+            || !(lacks_value || is_dotted || is_alike)
+            || is_quantity(tokens, start)
         {
             return;
         }
@@ -109,7 +125,7 @@ fn is_inside_reference(tokens: &[Token<'_>], label: usize) -> bool {
         && !tokens[label].is(&[Class::Un])
         && tokens
             .get(label + 1)
-            .is_some_and(|next| next.is_number() && !next.follows_space())
+            .is_some_and(|next| next.is_number() && matches!(next.gap, "" | "-" | "/" | "_"))
         && before
             .find(|token| !token.is(&[Class::NumberSign]))
             .is_some_and(|token| token.is(&[Class::Reference]))
@@ -140,7 +156,8 @@ fn read_un_numbers(tokens: &[Token<'_>], start: usize, numbers: &mut Vec<u16>) -
             first == start || first > end || matches!(tokens[first].punctuation(), "," | "/" | "&" | "+" | ";");
         // In Portuguese and Spanish, `40 UN 1200 KG` counts units.
         let unit = tokens.get(skip(tokens, at, Token::is_number));
-        let may_be_quantity = first > start || unit.is_some_and(|unit| unit.is(&[Class::Unit]) && unit.text != "x");
+        let may_be_quantity = first > start
+            || (tokens[first].follows_space() && unit.is_some_and(|unit| unit.is(&[Class::Unit]) && unit.text != "x"));
         if !is_listed || (may_be_quantity && is_quantity(tokens, first)) {
             return end;
         }
@@ -153,13 +170,13 @@ fn read_un_numbers(tokens: &[Token<'_>], start: usize, numbers: &mut Vec<u16>) -
 fn read_codes(tokens: &[Token<'_>], start: usize, digits_min: usize, codes: &mut Vec<String>) -> usize {
     let (mut at, mut end) = (start, start);
     while tokens.get(at).is_some_and(Token::is_number) {
-        // Skip the numbering in `1) 690721 2) 240220`.
-        at += usize::from(
-            tokens[at].text.len() == 1
-                && tokens
-                    .get(at + 1)
-                    .is_some_and(|next| next.is_number() && next.gap.starts_with(')')),
-        );
+        // Skip the numbering in `1) 690721 2. 240220`, and the length in `HS6 690721`.
+        let is_numbered = |next: &Token<'_>| {
+            next.is_number()
+                && (next.gap.starts_with([')', ':'])
+                    || (matches!(next.text.len(), 6 | 8 | 10) && has_valid_heading(&next.text)))
+        };
+        at += usize::from(tokens[at].text.len() == 1 && tokens.get(at + 1).is_some_and(is_numbered));
         let (first, mut digits) = (at, tokens[at].text.clone());
         at += 1;
         while continues_code(&digits, tokens, at) {
@@ -172,14 +189,29 @@ fn read_codes(tokens: &[Token<'_>], start: usize, digits_min: usize, codes: &mut
                 let is_listed = first > end || matches!(tokens[first].punctuation(), "," | "/" | "&" | ";" | "،");
                 let is_similar = digits.len() == previous.len() || digits.starts_with(&previous[..2]);
                 let is_phone = tokens[first].gap.ends_with('+') && tokens[first].follows_space();
-                (is_similar || (is_listed && digits.len() >= 6))
+                let is_dotted = at > first + 2
+                    && tokens[first].text.len() == 4
+                    && tokens[first + 1].gap == "."
+                    && !is_year(&tokens[first]);
+                (is_similar || is_dotted || (is_listed && digits.len() >= 6))
                     && !is_quantity(tokens, first)
                     && !is_date(tokens, first)
                     && !is_phone
             }
         };
-        let found = split_codes(&digits);
-        if !is_plausible || found.is_empty() {
+        let mut found = split_codes(&digits);
+        if found.is_empty() && end == start && digits.len() > CODE_DIGITS_MAX {
+            // A lost line break has joined another number to the code. Only the subheading is certain.
+            found = split_codes(&digits[..6]);
+        }
+        // A mistyped code does not end its list.
+        let list_continues = digits.len() >= 6
+            && tokens.get(at).is_some_and(|next| {
+                next.is_number()
+                    && next.text.len() == tokens[first].text.len()
+                    && matches!(next.punctuation(), "," | "/" | ";")
+            });
+        if !is_plausible || (found.is_empty() && !list_continues) {
             break;
         }
         codes.extend(found);
@@ -192,7 +224,12 @@ fn read_codes(tokens: &[Token<'_>], start: usize, digits_min: usize, codes: &mut
 fn continues_code(digits: &str, tokens: &[Token<'_>], at: usize) -> bool {
     let is_group = |token: &&Token<'_>| token.is_number() && matches!(token.punctuation(), "" | "." | "-");
     let Some(group) = tokens.get(at).filter(is_group) else {
-        return false;
+        // A spreadsheet can turn the dot into a decimal comma.
+        let is_subheading = |group: &Token<'_>| group.is_number() && group.gap == "," && group.text.len() == 2;
+        let ends_code = tokens
+            .get(at + 1)
+            .is_none_or(|next| !next.is_number() || next.punctuation() == ",");
+        return digits.len() == 4 && tokens.get(at).is_some_and(is_subheading) && ends_code && !is_quantity(tokens, at);
     };
     let (next, total) = (tokens.get(at + 1).filter(is_group), digits.len() + group.text.len());
     if digits.len() < 4 || (group.gap == "." && group.text.len() <= 4) {

@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use super::listed::starts_with_term;
 use super::tokens::{LOOKAHEAD, Token, is_quantity, mark_taken, skip};
 use super::vocabulary::Class;
 
@@ -100,6 +101,9 @@ fn email_end(tokens: &[Token<'_>], at: usize, is_labelled: bool) -> Option<usize
             if end.is_some() || breaks_left == 0 || !matches!(token.punctuation(), "" | "(" | ")" | "?") {
                 break;
             }
+            if !has_sign && (at..index).any(|word| starts_with_term(&tokens[word..])) {
+                break;
+            }
             breaks_left -= 1;
         }
     }
@@ -136,5 +140,6 @@ fn name_end(tokens: &[Token<'_>], at: usize, labels: &[Token<'_>]) -> Option<usi
         None if is_certain => 2,
         None => 0,
     };
-    (1..=words_max).contains(&word_count).then_some(end)
+    let end = (at..end).find(|word| starts_with_term(&tokens[*word..])).unwrap_or(end);
+    (end > at && (1..=words_max).contains(&word_count)).then_some(end)
 }

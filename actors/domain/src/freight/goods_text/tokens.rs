@@ -129,13 +129,32 @@ fn phrase_at(letters: &[Letter], text: &str) -> Option<(&'static Phrase, usize)>
             let has_other_accents = is(&[Class::Filler]) && phrase.is_ascii && !written.is_ascii();
             is_compound || !(has_other_accents || written.contains([',', ';', ':', '@', '[', ']']))
         } else if is(&[Class::Code]) {
-            is_compound && count >= JOINED_LABEL_LETTERS_MIN
+            (is_compound && count >= JOINED_LABEL_LETTERS_MIN) || is_joined_code_label(letters, count, text)
+        } else if is(&[Class::Un]) {
+            // Only its class tells `PAINTUN1263 CLASS 3` from `SPRAY GUN 1200`.
+            let after = String::from_iter(letters[count..].iter().take(9).map(|letter| letter.folded));
+            after.trim_start_matches(|c: char| c.is_ascii_digit()) == "class"
+                && !text[..letters[0].span.start].ends_with(['J', 'j', 'G', 'g'])
         } else {
             is_compound && count >= JOINED_PHRASE_LETTERS_MIN && is(&[Class::Stock, Class::Packing])
         };
         longest = is_match.then_some((phrase, count)).or(longest);
     }
     longest
+}
+
+/// Returns whether a label of `count` letters, such as that in `MUGSHTS: 691200`, has lost the line break before it.
+fn is_joined_code_label(letters: &[Letter], count: usize, text: &str) -> bool {
+    let Some(value) = letters.get(count..count + 6) else {
+        return false;
+    };
+    let label = letters[0].span.start..letters[count - 1].span.end;
+    let gap = &text[label.end..value[0].span.start];
+    // "Lights", "cloths" and "RoHS" only end like a label, and `SZHS170412` is a reference.
+    let may_end_word = text[..label.start].ends_with(|c| "cgoptv".contains(char::to_ascii_lowercase(&c)));
+    value.iter().all(|letter| letter.folded.is_ascii_digit())
+        && !text[label.clone()].contains(is_space)
+        && (text[label].contains('.') || !(may_end_word || matches!(gap, "" | "-" | "/")))
 }
 
 pub(super) fn split(text: &str) -> Vec<Token<'_>> {

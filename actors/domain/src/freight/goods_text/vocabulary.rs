@@ -71,6 +71,11 @@ impl Trie {
                 }
             }
         }
+        // As phrases, these words survive a line break.
+        for term in super::listed::one_word_terms() {
+            root.insert(term, Class::Goods);
+            root.insert(&format!("{term}s"), Class::Goods);
+        }
         root
     }
 

@@ -2,8 +2,12 @@
 
 use std::ops::Range;
 
-use super::tokens::{LOOKAHEAD, Token, is_quantity, mark_taken, skip, value_after};
-use super::vocabulary::{Class, Classes};
+use super::listed::starts_with_term;
+use super::tokens::{LOOKAHEAD, Token, is_quantity, mark_taken, skip, split, value_after};
+use super::vocabulary::{Class, Classes, fold};
+
+/// Across a space, shorter terms match by chance, such as "gassed" in "gas sedan".
+const BROKEN_TERM_LETTERS_MIN: usize = 8;
 
 /// A word, or a listed compound such as "dry ice", that names goods.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -44,7 +48,8 @@ pub(super) fn take_references(tokens: &mut [Token<'_>]) {
         if tokens[label].is(&[Class::Attribute]) {
             let has_value = tokens
                 .get(label + 1)
-                .is_some_and(|value| !value.is_number() && !value.starts_clause());
+                .is_some_and(|value| !value.is_number() && !value.starts_clause())
+                && !starts_with_term(&tokens[label + 1..]);
             mark_taken(&mut tokens[label..=label + usize::from(has_value)]);
         }
         if !tokens[label].is(&[Class::Reference]) {
@@ -184,4 +189,48 @@ fn remaining_words(tokens: &[Token<'_>]) -> (Vec<Word>, Vec<String>) {
         }
     }
     (words, negated)
+}
+
+/// Returns whether any part of a text, even a packing clause, has one of the `names` or a word that starts with one of
+/// the `stems`, without a clear negation.
+pub(crate) fn affirms(text: &str, stems: &[&str], names: &[&str]) -> bool {
+    let tokens = split(text);
+    let is_linked = |at: usize| {
+        tokens
+            .get(at)
+            .is_some_and(|token| matches!(token.gap, " " | "-" | ": "))
+    };
+    let word = |at: usize| if is_linked(at) { tokens[at].text.as_str() } else { "" };
+    let is_negation = |token: &Token<'_>| {
+        token.is(&[Class::Negation, Class::NegatingPrefix])
+            && !token.gap.contains(':')
+            && !matches!(token.text.as_str(), "except" | "excluding")
+    };
+    let is_negated = |start: usize, end: usize| {
+        (is_linked(start) && tokens[..start].last().is_some_and(is_negation))
+            || matches!((word(end), word(end + 1)), ("free", "") | ("not", "required"))
+    };
+    stems.iter().chain(names).any(|term| {
+        let (letters, is_stem) = (String::from_iter(term.chars().filter_map(fold)), stems.contains(term));
+        (0..tokens.len()).any(|at| term_end(&tokens, at, &letters, is_stem).is_some_and(|end| !is_negated(at, end)))
+    })
+}
+
+/// Returns the index after the tokens that spell `term` from `start`.
+fn term_end(tokens: &[Token<'_>], start: usize, term: &str, is_stem: bool) -> Option<usize> {
+    let (mut rest, is_long) = (term, term.len() >= BROKEN_TERM_LETTERS_MIN);
+    for (at, token) in tokens.iter().enumerate().skip(start) {
+        if !is_long && at > start && !token.gap.is_empty() {
+            return None;
+        } else if is_stem && token.text.starts_with(rest) {
+            return Some(at + 1);
+        }
+        rest = rest.strip_prefix(token.text.as_str())?;
+        if rest.is_empty() {
+            // A short name can be part of a reference, such as `HCN4711`.
+            let is_joined = |at: usize| at > 0 && tokens.get(at).is_some_and(|token| token.gap.is_empty());
+            return (is_long || !(is_joined(start) || is_joined(at + 1))).then_some(at + 1);
+        }
+    }
+    None
 }

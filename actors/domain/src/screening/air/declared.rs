@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use crate::base::text::Text;
-use crate::freight::goods_text::GoodsText;
+use crate::freight::goods_text::{GoodsText, affirms};
 use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::manifest::{Manifest, PartyRole, Personal};
 use crate::freight::routing::REFERENCES_MAX;
@@ -46,9 +46,12 @@ const FUMIGANTS: [&str; 9] = [
 const AMBIGUOUS_NAMES: [&str; 4] = ["edb", "edc", "eto", "formaldehyde"];
 const TREATMENT_STEMS: [&str; 6] = ["treat", "steril", "disinfe", "residu", "behandel", "applied"];
 /// Word prefixes that indicate fumigation, including foreign and trade names of fumigants.
-const FUMIGATION_STEMS: [&str; 25] = [
+const FUMIGATION_STEMS: [&str; 27] = [
     "fumig",
-    "fümig",
+    // Only long stems are found across a line break.
+    "fumigati",
+    "fumigant",
+    "fumigado",
     "фумиг",
     "begas",
     "gegast",
@@ -79,17 +82,11 @@ const FUMIGATION_PHRASES: [&str; 4] = [
     "brometo_de_metila",
     "bromure_de_méthyle",
 ];
-const NEGATIONS: &str = "no non not without nicht keine ohne niet sans sin sem não без";
 /// "Fumigation" in Chinese, Japanese and Korean. These terms and their negations are not space-delimited, so they are
 /// matched as substrings.
 const CJK_TERMS: [&str; 5] = ["熏蒸", "燻蒸", "薰蒸", "くん蒸", "훈증"];
 const CJK_NEGATIONS_BEFORE: [&str; 7] = ["免", "未", "非", "无需", "無需", "未经", "미"];
 const CJK_NEGATIONS_AFTER: [&str; 3] = ["不要", "なし", "無し"];
-
-fn words(text: &str) -> impl Iterator<Item = &str> {
-    text.split(|letter: char| !letter.is_alphanumeric())
-        .filter(|word| !word.is_empty())
-}
 
 fn is_gas_hazard(number: u16) -> bool {
     number == FUMIGATED_UNIT || GAS_EMITTING_UN_NUMBERS.iter().any(|group| group.contains(&number))
@@ -100,17 +97,14 @@ fn is_gas_hazard(number: u16) -> bool {
 /// The whole text is searched for fumigation, because fumigated packing is as dangerous as fumigated goods.
 pub fn gas_hazards_in(text: &str) -> BTreeSet<u16> {
     let text = text.to_lowercase().replace('₂', "2").replace('₃', "3");
-    let tokens = Vec::from_iter(words(&text));
-    let is_treated = tokens
-        .iter()
-        .any(|word| TREATMENT_STEMS.iter().any(|stem| word.starts_with(stem)));
+    let is_treated = TREATMENT_STEMS.iter().any(|stem| {
+        text.split(|c: char| !c.is_alphanumeric())
+            .any(|word| word.starts_with(stem))
+    });
     let fumigant_names = FUMIGANTS.iter().flat_map(|name| aliases(name).iter().chain([name]));
     let fumigant_names = fumigant_names.chain(&FUMIGATION_PHRASES).copied();
     let fumigant_names = Vec::from_iter(fumigant_names.filter(|name| is_treated || !AMBIGUOUS_NAMES.contains(name)));
-    let mut clauses = text
-        .split([',', ';', '.', '/', '(', '\n'])
-        .flat_map(|part| part.split(" - "));
-    let is_fumigated = has_cjk_term(&text) || clauses.any(|clause| mentions_fumigation(clause, &fumigant_names));
+    let is_fumigated = has_cjk_term(&text) || affirms(&text, &FUMIGATION_STEMS, &fumigant_names);
     GoodsText::read(&text)
         .un_numbers()
         .iter()
@@ -129,35 +123,6 @@ fn has_cjk_term(text: &str) -> bool {
             !CJK_NEGATIONS_BEFORE.iter().any(|negation| before.ends_with(negation))
                 && !CJK_NEGATIONS_AFTER.iter().any(|negation| after.starts_with(negation))
         })
-}
-
-fn mentions_fumigation(clause: &str, names: &[&str]) -> bool {
-    let tokens = Vec::from_iter(words(clause));
-    tokens.iter().enumerate().any(|(index, word)| {
-        let is_stem = FUMIGATION_STEMS.iter().any(|stem| word.starts_with(stem));
-        let words_after = names.iter().find_map(|name| strip_name(&tokens[index..], name));
-        words_after
-            .or(is_stem.then(|| &tokens[index + 1..]))
-            .is_some_and(|words_after| {
-                let is_negated = tokens[..index]
-                    .last()
-                    .is_some_and(|before| words(NEGATIONS).any(|negation| negation == *before));
-                !is_negated && !matches!(words_after, ["free"] | ["not", "required", ..])
-            })
-    })
-}
-
-/// Returns the words after `name` if `text` starts with it. The underscore-separated parts of `name` may be run
-/// together in `text`: `methyl_bromide` matches both "methyl bromide" and "methylbromide".
-fn strip_name<'a>(text: &'a [&'a str], name: &str) -> Option<&'a [&'a str]> {
-    let (mut word, mut rest) = ("", text);
-    for part in name.split('_') {
-        if word.is_empty() {
-            (word, rest) = (rest.first()?, &rest[1..]);
-        }
-        word = word.strip_prefix(part)?;
-    }
-    word.is_empty().then_some(rest)
 }
 
 /// Adds the gas hazards from a document's remarks, plus `additional`, to its references in the form `UN3359`.

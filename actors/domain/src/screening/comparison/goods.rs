@@ -7,6 +7,7 @@ use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
 use super::TextReading;
+use super::coverage::controlled_chapters;
 use crate::base::codec::to_bytes;
 use crate::base::detail::legacy;
 use crate::base::detail::{Detail, Value};
@@ -26,11 +27,13 @@ const MIN_SIGNIFICANT_WORD_LEN: usize = 5;
 /// At most this many new words are treated as typos. Also bounds the running time.
 const TYPOS_MAX: usize = 8;
 
-/// How closely goods must match. Descriptions are compared when commodity codes are missing.
+/// How closely goods must match.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Strictness {
     /// Every word must match. Used when a sender revises its own text.
     Strict,
+    /// Like `Strict`, but a matching code allows other words. Used when a second document describes the same load.
+    CodeOrWords,
     /// One word or the HS chapter must match. Used for texts from different senders.
     Loose,
     /// Descriptions are not compared, because the goods will be scanned anyway.
@@ -52,6 +55,15 @@ pub(super) fn worst_difference(
         let has_same_prefix = |other: &&str| code.bytes().zip(other.bytes()).take(digits).all(|(a, b)| a == b);
         codes.iter().any(has_same_prefix)
     };
+    let has_known_words = known.goods.iter().any(|item| reading.names_goods(item));
+    let known_chapters = OnceCell::new();
+    let names_new_controlled_goods = |item: &GoodsItem| {
+        let known =
+            || known_chapters.get_or_init(|| BTreeSet::from_iter(known.goods.iter().flat_map(controlled_chapters)));
+        controlled_chapters(item)
+            .iter()
+            .any(|chapter| !known().contains(chapter))
+    };
     let mut typo_budget = 0..TYPOS_MAX;
     let mut classify = |item: &GoodsItem| {
         let code = item.commodity_code.as_str();
@@ -65,8 +77,18 @@ pub(super) fn worst_difference(
                 Difference::Goods
             };
             code_difference = (!matches_known_code(code, usize::MAX)).then_some(kind);
-            // A code that is left in a revised description does not vouch for the new words beside it.
-            if kind == Difference::Goods || strictness != Strictness::Strict || !reading.has_code_in_text(item) {
+            if kind == Difference::Goods || reading == TextReading::Literal || strictness == Strictness::CodesOnly {
+                return code_difference;
+            } else if names_new_controlled_goods(item) {
+                return Some(Difference::Goods);
+            }
+            // A code that is left in a revised item does not vouch for the new words beside it. A corrected code
+            // usually comes with its own wording.
+            if strictness != Strictness::Strict
+                || code_difference.is_some()
+                || !has_known_words
+                || !reading.names_goods(item)
+            {
                 return code_difference;
             }
         }
@@ -150,8 +172,8 @@ fn is_misspelling_of(word: &str, known: &str) -> bool {
 
 /// Compares each declaration and outbound manifest with the carrier's manifests, and describes each disagreement.
 ///
-/// Carriers often give a code only for the main goods, so one shared class counts as agreement. Goods without a code
-/// match anything, and a bare chapter matches all its headings.
+/// Carriers often give a code only for the main goods, so one shared class is no disagreement, and nor are goods
+/// without a code. [`Coverage`](super::Coverage) judges those cases. A bare chapter matches all its headings.
 pub(super) fn disagreements(
     documents: &[PackedManifest],
     by_heading: bool,

@@ -25,13 +25,6 @@ impl TextReading {
         }
     }
 
-    /// Returns whether the description has both goods and a commodity code.
-    pub(super) fn has_code_in_text(self, item: &GoodsItem) -> bool {
-        self == Self::Parsed
-            && self.names_goods(item)
-            && !GoodsText::read(&item.description).commodity_codes().is_empty()
-    }
-
     pub(super) fn names_goods(self, item: &GoodsItem) -> bool {
         match self {
             Self::Parsed => GoodsText::read(&item.description).words().next().is_some(),

@@ -1,0 +1,131 @@
+//! Checks item by item whether the declarations, or the outbound manifests, account for the carrier's goods.
+
+use std::collections::BTreeSet;
+
+use crate::base::detail::{Detail, Value};
+use crate::freight::declarations::declares_goods;
+use crate::freight::document::DocumentKind;
+use crate::freight::goods_text::{GoodsText, intake, singular};
+use crate::freight::manifest::packed::PackedManifest;
+use crate::freight::manifest::{GoodsItem, Manifest};
+use crate::freight::routing::BillNo;
+
+/// Tobacco, explosives and arms. A carrier's imprecise classification does not explain goods of these HS chapters.
+const CONTROLLED_CHAPTERS: [&str; 3] = ["24", "36", "93"];
+
+/// The carrier's goods that other documents of the same cargo do not confirm.
+#[derive(Default)]
+pub(crate) struct Coverage {
+    /// Whether an item matches by neither heading nor words. It may still be the same goods, described differently.
+    pub(crate) has_unmatched_item: bool,
+    /// Describes the controlled goods that no reading of the other documents includes.
+    pub(super) omissions: Vec<Detail>,
+}
+
+impl Coverage {
+    pub(crate) fn of(documents: &[PackedManifest]) -> Self {
+        let mut coverage = Self::default();
+        if documents.len() < 2 {
+            return coverage;
+        }
+        let (mut declared, mut carried, mut inbound, mut outbound) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+        for document in documents.iter().filter(|document| declares_goods(document)) {
+            match DocumentKind::of(document) {
+                DocumentKind::Declaration => declared.push(document),
+                DocumentKind::List => carried.push(document),
+                DocumentKind::CargoManifest => {
+                    carried.push(document);
+                    if document.routing.is_outbound() {
+                        outbound.push(document);
+                    } else if document.routing.inbound.is_some() {
+                        inbound.push(document);
+                    }
+                }
+                _ => {}
+            }
+        }
+        let is_declared = |manifest: &Manifest, index| declared.iter().any(|other| covers_item(other, manifest, index));
+        coverage.compare(&carried, &declared, is_declared);
+        coverage.compare(&inbound, &outbound, |_, _| true);
+        coverage
+    }
+
+    /// Looks for the items of `carried` in `stated`. `is_due` selects them by their document and index.
+    fn compare(
+        &mut self,
+        carried: &[&PackedManifest],
+        stated: &[&PackedManifest],
+        is_due: impl Fn(&Manifest, usize) -> bool,
+    ) {
+        if carried.is_empty() || stated.is_empty() {
+            return;
+        }
+        let stated = Vec::from_iter(stated.iter().map(|document| intake::with_codes(document)));
+        let items = || stated.iter().flat_map(|document| &document.goods);
+        let headings = BTreeSet::from_iter(items().filter_map(heading));
+        let chapters = BTreeSet::from_iter(items().flat_map(controlled_chapters));
+        let stated_words = BTreeSet::from_iter(items().flat_map(words));
+        let is_fully_coded =
+            !headings.is_empty() && items().all(|item| heading(item).is_some() || words(item).is_empty());
+        let mut omitted = BTreeSet::new();
+        for manifest in carried.iter().map(|document| intake::with_codes(document)) {
+            for (_, item) in manifest
+                .goods
+                .iter()
+                .enumerate()
+                .filter(|(index, _)| is_due(&manifest, *index))
+            {
+                let (own, words) = (heading(item), words(item));
+                let has_same_heading = own.is_some_and(|own| {
+                    headings
+                        .iter()
+                        .any(|known| own.starts_with(known) || known.starts_with(own))
+                });
+                let has_same_words =
+                    words.is_subset(&stated_words) && (own.is_none() || !(is_fully_coded || words.is_empty()));
+                self.has_unmatched_item |= !has_same_heading && !has_same_words;
+                omitted.extend(&controlled_chapters(item) - &chapters);
+            }
+        }
+        self.has_unmatched_item |= !omitted.is_empty();
+        if is_fully_coded && !omitted.is_empty() {
+            self.omissions.push(detail!(
+                "goods-controlled-omitted",
+                chapters = Value::list(", ", &omitted)
+            ));
+        }
+    }
+}
+
+/// Returns whether `declaration` should list the manifest's item at `index`, because it is not for another consignment.
+fn covers_item(declaration: &Manifest, manifest: &Manifest, index: usize) -> bool {
+    let (declared, carried) = (&declaration.routing, &manifest.routing);
+    let is_named = |bill: &BillNo| declared.bills.iter().any(|named| named.number.is_compatible_with(bill));
+    let bills = &carried.details.goods_bills;
+    match bills.get(index) {
+        Some(Some(bill)) if bills.iter().flatten().any(is_named) => is_named(bill),
+        _ => declared.bills.is_empty() || carried.bills.is_empty() || declared.shares_bill(carried),
+    }
+}
+
+/// Returns the item's HS heading or, if it has only that, its chapter.
+fn heading(item: &GoodsItem) -> Option<&str> {
+    let code = item.commodity_code.as_str();
+    code.get(..4)
+        .filter(|heading| !heading.ends_with("00"))
+        .or(code.get(..2))
+}
+
+fn words(item: &GoodsItem) -> BTreeSet<String> {
+    GoodsText::read(&item.description).words().map(singular).collect()
+}
+
+/// Returns the controlled chapters that the item's code or words name.
+pub(super) fn controlled_chapters(item: &GoodsItem) -> BTreeSet<&'static str> {
+    let coded = CONTROLLED_CHAPTERS
+        .into_iter()
+        .filter(|chapter| item.commodity_code.starts_with(chapter));
+    coded
+        .chain(GoodsText::read(&item.description).controlled_chapters())
+        .collect()
+}
