@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use anyhow::{Context as _, Result};
+use portcullis_domain::checks::CheckState;
 use portcullis_domain::id::InspectionNo;
 use portcullis_domain::version::Version;
 
@@ -57,17 +58,17 @@ fn outcome(runner: &mut Runner, story: &Story) -> Result<BTreeSet<String>> {
     {
         let number = case.equipment.as_str();
         lines.insert(format!("{number} may leave: {}", ledger.may_leave(case)));
-        // A live pass is one record, so a copied image also voids its other sensors. Separate files keep theirs.
-        if case.scans.iter().any(|recorded| recorded.copy_of.is_some()) {
-            lines.insert(format!("{number} has a copied image"));
-            continue;
+        // A live pass is one record, so after a copied image its other sensors pass no check. They can still fail one.
+        let has_copy = case.scans.iter().any(|recorded| recorded.copy_of.is_some());
+        if !has_copy {
+            lines.insert(format!("{number} {:?}", case.stage));
         }
-        lines.insert(format!("{number} {:?}", case.stage));
         lines.extend(one_officer_can_release(&ledger, case).then(|| format!("{number} needs one officer")));
         lines.extend(
             ledger
                 .checks(case)
                 .iter()
+                .filter(|check| !has_copy || check.state == CheckState::Failed)
                 .map(|check| format!("{number} {} {}", check.kind.name(), check.state.as_str())),
         );
         lines.extend(
@@ -76,7 +77,7 @@ fn outcome(runner: &mut Runner, story: &Story) -> Result<BTreeSet<String>> {
                 .iter()
                 .filter(|(key, _)| ledger.alarms().is_raised(key))
                 .map(|(key, _)| key.to_string())
-                .filter(|alarm| alarm.ends_with(number)),
+                .filter(|alarm| alarm.ends_with(number) && (!has_copy || alarm.starts_with("radiation:"))),
         );
     }
     Ok(lines)
@@ -101,4 +102,31 @@ pub fn compare_transports(version: Version, seeds: impl IntoIterator<Item = u64>
         }
     }
     Ok(differences)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::story::{SUSPECT, Truck, container_number};
+
+    #[test]
+    #[ignore = "slow: new-seeds"]
+    fn a_copied_image_hides_no_radiation_on_any_transport() {
+        let suspect = Truck {
+            cargo: Cargo::GammaSource,
+            ..Truck::compliant(SUSPECT, 2 * GAP_S)
+        };
+        let mut story = Story::new(vec![Truck::compliant(SUSPECT - 1, GAP_S), suspect]);
+        story.features.insert(Feature::PortalFiles);
+        story.add(SUSPECT, Mishap::Field(Source::Image, Field::Pixels, FieldFault::Wrong));
+        let (mut runner, number) = (Runner::new(Version::NEWEST).unwrap(), container_number(SUSPECT));
+        let by_files = outcome(&mut runner, &story).unwrap();
+        for line in ["image failed", "radiation failed", "may leave: false"] {
+            assert!(by_files.contains(&format!("{number} {line}")), "{by_files:?}");
+        }
+        for devices in LIVE_DEVICES {
+            story.live_devices = devices;
+            assert_eq!(outcome(&mut runner, &story).unwrap(), by_files, "{devices:?}");
+        }
+    }
 }
