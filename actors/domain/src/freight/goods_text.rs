@@ -3,9 +3,8 @@
 //! Carriers put all of these between stock phrases, and break lines anywhere, even inside a word or number.
 //!
 //! The ledger's rules use the result from cluster version 7. Any change to it, including an edit of the lists in
-//! `goods_text/phrases` and `listed.rs`,
-//! therefore needs a new [`Rule`](crate::version::Rule). The reader avoids the standard library's
-//! Unicode tables, which depend on the compiler.
+//! `goods_text/phrases` and `listed.rs`, therefore needs a new [`Rule`](crate::version::Rule). The reader avoids the
+//! standard library's Unicode tables, which depend on the compiler.
 
 mod codes;
 mod contacts;
