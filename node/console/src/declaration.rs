@@ -3,11 +3,10 @@
 use std::collections::BTreeSet;
 
 use maud::{Markup, html};
-use portcullis_domain::manifest::Manifest;
 use portcullis_proto::v1 as pb;
 
 use crate::evidence::findings;
-use crate::formatting::format_number;
+use crate::formatting::{format_number, size_label};
 use crate::language::say;
 use crate::score_breakdown::contribution_label;
 use crate::verdict::finding;
@@ -92,10 +91,7 @@ pub(crate) fn details(case: &pb::Inspection) -> Markup {
     let facts = [
         (say!("declaration-reference"), reference.unwrap_or_default()),
         (say!("announced-by"), case.source.clone()),
-        (
-            say!("size-and-type"),
-            Manifest::size_label(&manifest.size_type).to_owned(),
-        ),
+        (say!("size-and-type"), size_label(&manifest.size_type).to_owned()),
         (say!("gross"), kilograms(manifest.gross_mass_g)),
         (say!("dispatched-from"), manifest.dispatch_country.clone()),
         (say!("seal"), manifest.seals.join(", ")),

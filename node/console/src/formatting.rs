@@ -13,6 +13,18 @@ const MINUTE_MS: u64 = 60_000;
 const HOUR_MS: u64 = 60 * MINUTE_MS;
 const DAY_MS: u64 = 24 * HOUR_MS;
 
+/// Returns an ISO 6346 size and type code for display, with a bare length in feet.
+pub fn size_label(size_type: &str) -> &str {
+    match size_type {
+        "1" => "10 ft",
+        "2" => "20 ft",
+        "3" => "30 ft",
+        "4" => "40 ft",
+        "L" => "45 ft",
+        code => code,
+    }
+}
+
 /// Renders a container number as marked on the container: owner code, serial number and boxed check digit.
 pub(crate) fn container_number(id: &str) -> Markup {
     let is_standard = id.is_ascii() && id.len() == 11;
@@ -353,6 +365,11 @@ pub(crate) fn summarize_finds<'a>(finds: impl ExactSizeIterator<Item = (&'a str,
 mod tests {
     use super::*;
     use crate::language::in_german;
+
+    #[test]
+    fn a_bare_length_is_shown_in_feet() {
+        assert_eq!(["2", "L", "22G1", ""].map(size_label), ["20 ft", "45 ft", "22G1", ""]);
+    }
 
     #[test]
     fn formats_only_standard_container_numbers() {

@@ -116,6 +116,7 @@ use tonic::codegen::http::{Request, Response};
 use tower::util::BoxCloneSyncService;
 
 pub use decision::reason_contradiction;
+pub use formatting::size_label;
 pub use gate::resolvable_by;
 pub use report::{CaseRecord, ScreeningReport, standalone_page};
 pub use reports::{csv_field, report_cell_text, report_csv, report_html, report_json};

@@ -1,13 +1,12 @@
 //! The analyst's workstation: a full-window scan next to the declared goods and the verdict form.
 
 use maud::{Markup, html};
-use portcullis_domain::manifest::Manifest;
 use portcullis_proto::v1 as pb;
 use tonic::Status;
 
 use crate::api_client::ApiClient;
 use crate::form::Fields;
-use crate::formatting::{container_number, format_number, full_timestamp, hex, modality_label};
+use crate::formatting::{container_number, format_number, full_timestamp, hex, modality_label, size_label};
 use crate::language::say;
 use crate::viewer::image_pane::ViewerImage;
 use crate::viewer::location::shared_image_message;
@@ -98,7 +97,7 @@ pub(crate) fn heading(case: &pb::Inspection, scans: &[MarkedScan<'_>]) -> Markup
     html! {
         h1 { (container_number(&case.equipment_id)) }
         p.m {
-            @if !size.is_empty() { (Manifest::size_label(size)) " · " } (case.terminal)
+            @if !size.is_empty() { (size_label(size)) " · " } (case.terminal)
             @if let Some(scan) = scans.first() { " · " (full_timestamp(scan.evidence.captured_at_ms)) }
         }
         @if let Some(hint) = scans.iter().find_map(|scan| shared_image_hint(scan.evidence)) { p.caution { (hint) } }

@@ -3,11 +3,10 @@
 use std::collections::BTreeSet;
 
 use maud::{Markup, html};
-use portcullis_domain::manifest::Manifest;
 use portcullis_proto::v1 as pb;
 
 use crate::api_client::ApiClient;
-use crate::formatting::{format_number, person_name};
+use crate::formatting::{format_number, person_name, size_label};
 use crate::frame::Frame;
 use crate::language::say;
 use crate::{air, history, notes, targeting, verdict, viewer};
@@ -89,7 +88,7 @@ fn declaration_section(case: &pb::Inspection, manifest: &pb::Manifest) -> Markup
             dl.kv {
                 dt { (say!("exams-terminal")) } dd { (case.terminal) }
                 @if !manifest.size_type.is_empty() {
-                    dt { (say!("exams-size")) } dd { (Manifest::size_label(&manifest.size_type)) }
+                    dt { (say!("exams-size")) } dd { (size_label(&manifest.size_type)) }
                 }
                 dt { (say!("exams-seals")) }
                 dd { @if manifest.seals.is_empty() { (say!("exams-no-seal")) } @else { (manifest.seals.join(", ")) } }

@@ -358,7 +358,7 @@ impl Entry {
                 "container",
                 join_non_empty([
                     self.id.clone(),
-                    Manifest::size_label(&manifest.size_type).to_owned(),
+                    portcullis_console::size_label(&manifest.size_type).to_owned(),
                     state.map_or("", |value| value.1).to_owned(),
                 ]),
             ),

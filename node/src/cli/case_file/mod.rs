@@ -173,7 +173,7 @@ fn render_header(inspection: &v1::Inspection, trace_id: &str, layout: Layout) ->
         ("trace", trace_id.to_owned()),
         (
             "size and type",
-            portcullis_domain::manifest::Manifest::size_label(&manifest.size_type).to_owned(),
+            portcullis_console::size_label(&manifest.size_type).to_owned(),
         ),
         (
             "declared mass",
