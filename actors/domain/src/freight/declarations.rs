@@ -437,11 +437,11 @@ mod tests {
         for (format, size, planned, expected) in [
             ("edifact/cuscar/95B", "2", "22R1", "22R1"),
             ("edifact/cuscar/95B", "L", "45G1", "45G1"),
-            ("edifact/cuscar/95B", "2", "", "20 ft"),
+            ("edifact/cuscar/95B", "2", "", "2"),
             ("edifact/cuscar/95B", "22G1", "22R1", "22G1"),
         ] {
             let merged = merge_declarations(&[sized("edifact/baplie/95B", planned), sized(format, size)]);
-            assert_eq!(Manifest::size_label(&merged.size_type), expected);
+            assert_eq!(merged.size_type.as_str(), expected);
         }
     }
 

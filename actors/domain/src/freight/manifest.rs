@@ -298,18 +298,6 @@ impl Manifest {
         self.size_type.len() == 1 && DocumentKind::of(self) != DocumentKind::Declaration
     }
 
-    /// Returns a size and type code for display, with a bare length in feet.
-    pub fn size_label(size_type: &str) -> &str {
-        match size_type {
-            "1" => "10 ft",
-            "2" => "20 ft",
-            "3" => "30 ft",
-            "4" => "40 ft",
-            "L" => "45 ft",
-            code => code,
-        }
-    }
-
     /// Returns the declared mass of the goods in grams: the stated total, or else the sum of the items if every item
     /// has a mass.
     pub fn declared_mass_g(&self) -> Option<u64> {
