@@ -37,7 +37,7 @@ async fn selection_takes_two_officers_to_undo_and_its_reasons_are_hidden_from_te
     assert_eq!(first_selection["draw"]["verified"], true);
 
     // "steel" does not say what the goods are. Only customs sees that indicator.
-    assert_eq!(first_selection["indicators"][0]["weight_milli_decibans"], 5000);
+    assert_eq!(first_selection["indicators"][0]["weight_milli_decibans"], 3500);
     let show = ["inspection", "show", RULE_TARGET];
     let shown = table_output(&port, &show).await;
     assert!(shown.contains("ICS2") && shown.contains("assumptions"), "{shown}");

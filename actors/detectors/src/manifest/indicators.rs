@@ -11,6 +11,7 @@ use portcullis_domain::manifest::PartyRole;
 use portcullis_domain::policy::Policy;
 use portcullis_domain::selection::Indicator;
 
+use super::rules::VAGUE_RULE_WEIGHT;
 use super::{VagueGoods, named_goods, party_names};
 
 const VAGUE_WEIGHT: i32 = 5_000;
@@ -73,9 +74,11 @@ fn vagueness(case: &Inspection, vague_goods: &VagueGoods, policy: &Policy) -> Op
     (lacks_code || (is_vague && policy.manifest_models.is_empty())).then(|| Indicator {
         reason: detail!("indicator-goods-vague"),
         source: detail!("indicator-source-ics2"),
-        weight: match lacks_code && !has_precise_item {
-            true => VAGUE_WEIGHT,
-            false => PARTLY_VAGUE_WEIGHT,
+        // The manifest rules already weigh a vague item without a code.
+        weight: match (lacks_code, has_precise_item) {
+            (true, false) => VAGUE_WEIGHT - VAGUE_RULE_WEIGHT,
+            (true, true) => PARTLY_VAGUE_WEIGHT - VAGUE_RULE_WEIGHT,
+            (false, _) => PARTLY_VAGUE_WEIGHT,
         },
     })
 }

@@ -25,6 +25,8 @@ use crate::interpretation::Interpretation;
 
 /// Maximum absolute weight of all rules combined for one family, in milli-decibans.
 pub const RULE_WEIGHT_CAP: i32 = 6_000;
+/// The weight of a vague item without a code.
+pub(super) const VAGUE_RULE_WEIGHT: i32 = 1_500;
 
 /// Omits the port's own terms, because a weight must be reproducible from the log.
 static VAGUE_GOODS: LazyLock<VagueGoods> = LazyLock::new(|| VagueGoods::new(&[]));
@@ -136,7 +138,12 @@ pub fn matching_rules(manifest: &Manifest, equipment: &EquipmentId) -> Vec<Match
             .vague
             .iter()
             .any(|index| has_invalid_code(&goods[*index]));
-    add_if(is_unidentified, "a vague goods description", undeclared, 1_500);
+    add_if(
+        is_unidentified,
+        "a vague goods description",
+        undeclared,
+        VAGUE_RULE_WEIGHT,
+    );
     add_if(
         any_item(|item| !item.commodity_code.is_empty() && has_invalid_code(item)),
         "a malformed commodity code",

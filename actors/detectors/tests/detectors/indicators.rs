@@ -164,6 +164,17 @@ fn vague_and_undeclared_goods_outrank_ordinary_ones() {
 }
 
 #[test]
+fn vagueness_counts_once_and_ranks_below_an_impossible_mass() {
+    let mut port = Port::new(Version::V7, selective_policy(5));
+    let too_heavy = Manifest {
+        gross_mass_g: Some(115_030_000),
+        ..load("TEA", "")
+    };
+    let [vague, heavy] = [load("FAK", ""), too_heavy].map(|manifest| port.select(&manifest).risk);
+    assert!(vague < heavy, "{vague} {heavy}");
+}
+
+#[test]
 fn only_a_withheld_sender_or_receiver_is_a_placeholder() {
     use PartyRole::{Consignee, Consignor, Notify};
     let mut port = Port::new(Version::V7, selective_policy(5));
