@@ -26,8 +26,10 @@ impl PendingDelivery {
         let header = |name: &str| head.lines().find_map(|line| line.strip_prefix(name)).unwrap();
         let mut body = vec![0; header("content-length: ").parse().unwrap()];
         stream.read_exact(&mut body).await.unwrap();
-        let event: Value = serde_json::from_slice(&body).unwrap();
+        let mut event: Value = serde_json::from_slice(&body).unwrap();
         assert_eq!(event["id"], header("webhook-id: "));
+        // The instruction is that at the time of each attempt, so it may differ in a retry.
+        event["data"].as_object_mut().unwrap().remove("instruction");
         Self { event, stream }
     }
 
