@@ -11,7 +11,7 @@ use super::alarm::{POINT_SOURCE_SECONDS, RATIO_SIGMAS, sigmas_above_flanks};
 use super::baseline::SHADOW_MAX;
 use super::profile::{CountSubset, Profile};
 use super::shape::{self, Shape};
-use crate::radiation::spectral::goods::{describe_radioactivity, find_radioactive_goods};
+use crate::radiation::spectral::goods::{describe_radioactivity, explaining_goods, find_radioactive_goods};
 
 /// Above this mass in grams, self-absorption means that more cargo adds little radiation.
 const THICK_LOAD_G: f64 = 10e6;
@@ -53,8 +53,7 @@ impl NaturallyRadioactiveGoods {
             let load_fraction = mass_g.map_or(1.0, |mass_g| mass_g as f64 / THICK_LOAD_G);
             Some((heading, load_fraction))
         };
-        let items: Vec<_> = manifest
-            .certain_goods()
+        let items: Vec<_> = explaining_goods(manifest)
             .filter(|_| !manifest.empty)
             .filter_map(classify_item)
             .collect();

@@ -4,7 +4,7 @@ use std::sync::LazyLock;
 
 use portcullis_domain::detail;
 use portcullis_domain::detail::Detail;
-use portcullis_domain::manifest::Manifest;
+use portcullis_domain::manifest::{GoodsItem, Manifest};
 
 /// Harmonised System (HS) headings, which are four-digit commodity codes, whose goods often trigger radiation alarms,
 /// with the usual nuclide (IAEA-TECDOC-1312, Detection of radioactive materials at borders, 2002, annex on innocent
@@ -35,6 +35,21 @@ const RADIOACTIVE_HEADINGS: &[(&str, Describe)] = &[
 
 type Describe = fn() -> Detail;
 
+/// Returns the goods that may explain radiation. If a bill spreads radioactive and other goods over several containers,
+/// this one may hold only the others.
+pub(in crate::radiation) fn explaining_goods(manifest: &Manifest) -> impl Iterator<Item = &GoodsItem> {
+    let is_spread = |item: &GoodsItem| item.gross_mass_g.or(item.net_mass_g).is_none();
+    let is_inert = |item: &GoodsItem| {
+        let heading = item.commodity_code.as_str().get(..4);
+        heading.is_some_and(|heading| describe_radioactivity(heading).is_none())
+    };
+    let is_mixed = !manifest.routing.details.shared_masses.is_empty()
+        && manifest.certain_goods().any(|item| is_spread(item) && is_inert(item));
+    manifest
+        .certain_goods()
+        .filter(move |item| !(is_mixed && is_spread(item)))
+}
+
 /// Returns the HS heading and a description of the first naturally radioactive item in `manifest`, if any.
 pub fn find_radioactive_goods(manifest: &Manifest) -> Option<(&'static str, &'static str)> {
     static ENGLISH: LazyLock<Vec<(&str, String)>> = LazyLock::new(|| {
@@ -43,7 +58,7 @@ pub fn find_radioactive_goods(manifest: &Manifest) -> Option<(&'static str, &'st
             .map(|(heading, describe)| (*heading, describe().to_string()))
             .collect()
     });
-    manifest.certain_goods().find_map(|item| {
+    explaining_goods(manifest).find_map(|item| {
         ENGLISH
             .iter()
             .map(|(heading, reason)| (*heading, reason.as_str()))
@@ -63,9 +78,34 @@ pub use self::find_radioactive_goods as radiating;
 
 #[cfg(test)]
 mod tests {
-    use portcullis_domain::manifest::GoodsItem;
-
     use super::*;
+
+    #[test]
+    fn goods_of_several_containers_explain_radiation_only_if_every_allocation_does() {
+        for (items, is_shared, expected) in [
+            ([("6907", None), ("6105", None)], true, None),
+            ([("6907", None), ("6802", None)], true, Some("6907")),
+            ([("6907", None), ("", None)], true, Some("6907")),
+            ([("6907", Some(9_000_000)), ("6105", None)], true, Some("6907")),
+            ([("6907", None), ("6105", Some(9_000_000))], true, Some("6907")),
+            ([("6907", None), ("6105", None)], false, Some("6907")),
+        ] {
+            let goods = items.map(|(code, gross_mass_g)| GoodsItem {
+                commodity_code: code.into(),
+                gross_mass_g,
+                ..GoodsItem::default()
+            });
+            let mut manifest = Manifest {
+                goods: goods.into(),
+                ..Manifest::default()
+            };
+            if is_shared {
+                manifest.share_mass(None, 40_000_000);
+            }
+            let heading = find_radioactive_goods(&manifest).map(|(heading, _)| heading);
+            assert_eq!(heading, expected, "{items:?}, shared: {is_shared}");
+        }
+    }
 
     #[test]
     fn matches_only_radioactive_headings() {
