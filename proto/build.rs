@@ -16,14 +16,18 @@ const PACKAGE: &str = "portcullis.v1";
 const INTERNAL_PACKAGE: &str = "portcullis.internal.v1";
 
 /// Methods that were added to a service after its release.
-const ADDED_METHODS: [&str; 11] = [
+const ADDED_METHODS: [&str; 15] = [
     "add_standing_permit",
     "cancel_standing_permit",
     "cancel_vessel_call",
     "confirm_delivery",
+    "confirm_scan_waiver",
     "demote_node",
+    "end_scan_waiver",
+    "list_scan_waivers",
     "list_standing_permits",
     "move_vessel_call",
+    "propose_scan_waiver",
     "record_air",
     "reject_approval",
     "retire_gateway",

@@ -16,7 +16,7 @@
 //! | `freight` | Containers and their documents | [`document`], [`equipment`], [`exchange`], [`goods_text`], [`manifest`], [`packed`], [`routing`] |
 //! | `sensing` | Lanes and their devices, raw readings, and the evidence derived from them | [`barrier`], [`evidence`], [`gas`], [`lane`], [`model`], [`reading`], [`scan`] |
 //! | `screening` | Policies, selection, fusion, drift, scheduling, inspections, rulings and retention | [`air`], [`approval`], [`drift`], [`examination`], [`fusion`], [`gate`], [`image_review`], [`inspection`], [`instruction`], [`policy`], [`privacy`], [`report`], [`retention`], [`rollout`], [`ruling`], [`scans`], [`schedule`], [`search`], [`rescan`], [`selection`], [`sharing`], [`targeting`], [`visit`] |
-//! | `cluster` | Nodes, actor placement, messages, readiness, alarms and drills | [`alarm`], [`drill`], [`job`], [`message`], [`placement`], [`readiness`], [`recovery`], [`roster`], [`store_fault`] |
+//! | `cluster` | Nodes, actor placement, messages, readiness, alarms and drills | [`alarm`], [`drill`], [`job`], [`mail`], [`message`], [`placement`], [`readiness`], [`recovery`], [`roster`], [`store_fault`] |
 //! | `auth` | Identities, roles, accounts, sessions and webhook subscriptions | [`access`], [`account`], [`session`], [`user`], [`webhook`] |
 //! | `log` | Commands, their outcomes, and the events of the decision log | [`command`], [`event`], [`outcome`], [`rebuilding`] |
 //! | `ledger` | The replicated state machine | [`ledger`] |
@@ -47,14 +47,14 @@ mod sensing;
 
 pub use auth::{access, account, session, user, webhook};
 pub use base::{backoff, codec, detail, finding, id, merkle, text, text_file, version};
-pub use cluster::{alarm, drill, job, message, placement, readiness, recovery, roster, store_fault};
+pub use cluster::{alarm, drill, job, mail, message, placement, readiness, recovery, roster, store_fault};
 pub use freight::{document, equipment, exchange, goods_text, manifest, manifest::packed, routing, shipment};
 pub use log::{command, event, outcome, rebuilding};
 pub use operations::{calls, health_alarms, overdue, replica_placement};
 pub use screening::{
     air, approval, casework, checks, drift, examination, fusion, gate, image_review, inspection, instruction, policy,
-    privacy, radiation_alarm, report, rescan, retention, rollout, ruling, scans, schedule, search, selection, sharing,
-    targeting, visit,
+    privacy, radiation_alarm, report, rescan, retention, rollout, ruling, scan_waiver, scans, schedule, search,
+    selection, sharing, targeting, visit,
 };
 pub use sensing::{barrier, evidence, gas, lane, model, reading, scan};
 

@@ -1,9 +1,12 @@
 //! The alarms page: lists alarms and lets users acknowledge or shelve them.
 
+use std::collections::BTreeMap;
+
 use axum::extract::Form;
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
+use tonic::Code;
 
 use crate::api_client::ApiClient;
 use crate::form::Fields;
@@ -30,6 +33,8 @@ pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
     }
     let content = html! {
         h1 { (say!("how-many-alarms", count = frame.alarms().len())) }
+        (crate::mail::link(&frame))
+        (render_groups(&frame))
         @for alarm in frame.alarms() { (render_alarm(&frame, alarm, instruction.as_ref().and_then(|text| text.as_deref().ok()))) }
         @if let Some(instruction) = &instruction { (render_safety_instruction(&frame, instruction)) }
     };
@@ -90,7 +95,12 @@ pub(crate) async fn acknowledge_or_shelve(
             alarms.shelve_alarm(request).await.map(drop)
         }
         Some(AlarmAction::Acknowledge) => alarms
-            .acknowledge_alarm(pb::AcknowledgeAlarmRequest { context, alarm, reason })
+            .acknowledge_alarm(pb::AcknowledgeAlarmRequest {
+                context,
+                alarm,
+                reason,
+                seen_entry: fields.get("entry").parse().ok(),
+            })
             .await
             .map(drop),
         None => Err(tonic::Status::invalid_argument(say!("job-page-outdated"))),
@@ -98,6 +108,77 @@ pub(crate) async fn acknowledge_or_shelve(
     match result {
         Ok(()) => Redirect::to("/alarms").into_response(),
         Err(status) => refusal_page(&status, "/alarms"),
+    }
+}
+
+/// Acknowledges the ticked alarms one by one, so that each is checked and logged as usual. Lists those that remain.
+pub(crate) async fn acknowledge_together(
+    api: ApiClient,
+    frame: Frame,
+    Form(fields): Form<Vec<(String, String)>>,
+) -> Response {
+    let fields = Fields(fields);
+    let ticked = fields
+        .0
+        .iter()
+        .filter_map(|(key, entry)| Some((key.strip_prefix("alarm.")?, entry.parse().ok()?)));
+    let (mut count, mut refused) = (0_usize, Vec::new());
+    for (index, (alarm, entry)) in ticked.enumerate() {
+        let request = pb::AcknowledgeAlarmRequest {
+            context: frame.request_context(
+                &format!("{}-{index}-{entry}", fields.get("request")),
+                fields.get("officer"),
+            ),
+            alarm: alarm.to_owned(),
+            reason: fields.get("reason").to_owned(),
+            seen_entry: Some(entry),
+        };
+        match api.alarms().acknowledge_alarm(request).await {
+            Ok(_) => count += 1,
+            Err(status)
+                if matches!(
+                    status.code(),
+                    Code::FailedPrecondition | Code::PermissionDenied | Code::NotFound
+                ) =>
+            {
+                refused.push(status)
+            }
+            Err(status) => return refusal_page(&status, "/alarms"),
+        }
+    }
+    if refused.is_empty() {
+        return Redirect::to("/alarms").into_response();
+    }
+    let content = html! {
+        h1 { (say!("alarms-together-partly", count = count, refused = refused.len())) }
+        ul #refused { @for status in &refused { li { (status_message(status)) } } }
+        p.gap { a.btn href="/alarms" { (say!("alarms")) } }
+    };
+    frame.page(View::Alarms, &say!("alarms"), "", &content)
+}
+
+/// Renders a form for each kind that has several unacknowledged alarms.
+fn render_groups(frame: &Frame) -> Markup {
+    let mut groups = BTreeMap::<_, Vec<_>>::new();
+    for alarm in frame.alarms().iter().filter(|alarm| alarm.acknowledged.is_none()) {
+        groups.entry(kind_and_subject(alarm).0).or_default().push(alarm);
+    }
+    groups.retain(|_, alarms| alarms.len() > 1 && frame.may_call("AlarmService/AcknowledgeAlarm"));
+    html! {
+        @for (kind, alarms) in &groups {
+            details.panel.gap data-together=(kind) {
+                summary { (say!("alarms-together", count = alarms.len(), example = alarm_description(alarms[0]))) }
+                form.stacked.gap method="post" action="/alarms/together" {
+                    (request_id_field())
+                    @for alarm in alarms {
+                        div.ticks { label { input type="checkbox" name=(format!("alarm.{}", alarm.name)) value=(alarm.entry) checked; (alarm_description(alarm)) } }
+                    }
+                    label { span { (say!("input-reason-for-the-log")) } input name="reason" maxlength="512" required; }
+                    (frame.name_field())
+                    button { (say!("alarms-together-submit")) }
+                }
+            }
+        }
     }
 }
 
@@ -134,6 +215,7 @@ fn render_alarm(frame: &Frame, alarm: &pb::Alarm, instruction: Option<&str>) -> 
                 form.answer.gap method="post" action="/alarms" {
                     (request_id_field())
                     input type="hidden" name="alarm" value=(alarm.name);
+                    input type="hidden" name="entry" value=(alarm.entry);
                     label { span { (say!("what-was-done")) } input name="reason" maxlength="512" required; }
                     (frame.name_field())
                     button name="what" value="acknowledge" { (say!("acknowledge")) }

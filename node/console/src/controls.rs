@@ -21,6 +21,8 @@ pub(crate) const READ_AFTER_WRITE: i32 = pb::Consistency::Lease as i32;
 /// The path of the page for a vessel call (one stay of a ship in the port).
 pub(crate) const VESSEL_CALL_PATH: &str = "/vessels/call";
 
+pub(crate) const SCAN_WAIVERS_PATH: &str = "/targeting/waivers";
+
 /// Maximum length of a reason recorded in the log, in bytes.
 pub(crate) const MAX_REASON_BYTES: usize = 512;
 

@@ -7,6 +7,7 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::headline::Status;
 
+use crate::controls::{SCAN_WAIVERS_PATH, url_with_query};
 use crate::formatting::{FAMILIES, agency_label, capitalize, lowercase_mid_sentence, threat_family_label};
 use crate::frame::{Frame, RECOVERY_PATH};
 use crate::language::{say, translate_code};
@@ -184,6 +185,10 @@ fn resolution_link(frame: &Frame, case: &pb::Inspection, kind: &str) -> Option<(
         "hold" if can_decide => ("#decide".to_owned(), say!("action-lift-hold")),
         "agency_hold" | "other_port" if case.visit.is_some() => ("#visit".to_owned(), say!("visit-title")),
         "frozen" if frame.has_customs_role() => (RECOVERY_PATH.to_owned(), say!("recovery-link")),
+        "scan" if can_decide && frame.status.cluster_version >= 7 && case.exercise.is_none() => {
+            let query = [("terminal", case.terminal.as_str()), ("containers", &case.equipment_id)];
+            (url_with_query(SCAN_WAIVERS_PATH, &query), say!("waivers-link"))
+        }
         "image_review" => ("#image-reviews".to_owned(), say!("verdicts-title")),
         "unread_value" => ("#checks".to_owned(), say!("checks-title")),
         "identity" => ("#scans".to_owned(), say!("scan-identify")),

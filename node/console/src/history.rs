@@ -23,6 +23,7 @@ pub(crate) fn action_reason(event: &pb::Event) -> Option<&str> {
         Details::RescanOrdered(details) => Some(&details.reason),
         Details::ApprovalRequested(details) => Some(&details.reason),
         Details::RequestRejected(details) => Some(&details.reason),
+        Details::ScanWaived(details) => Some(&details.reason),
         Details::Approved(details) => Some(&details.reason),
         Details::RemovalAuthorized(details) => Some(&details.reason),
         Details::MovePermitted(details) => Some(&details.reason),
@@ -43,6 +44,13 @@ pub(crate) fn action_label(logged_event: &pb::Event) -> String {
         Some(Details::ApprovalRequested(requested)) => &requested.action,
         Some(Details::Approved(approved)) => &approved.action,
         Some(Details::RequestRejected(rejected)) => &rejected.action,
+        Some(Details::ScanWaived(waived)) => {
+            return say!(
+                "waivers-record",
+                first = person_name(&waived.proposed_by),
+                second = person_name(&waived.confirmed_by)
+            );
+        }
         _ => return event_label(logged_event),
     };
     format!(

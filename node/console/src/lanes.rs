@@ -28,20 +28,22 @@ const SLOW_PASS_FACTOR: f64 = 1.5;
 
 pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
     let title = say!("lanes");
+    let waivers = crate::targeting::scan_waivers(&api, &frame).await;
     match overview(&api, &frame).await {
         Ok(content) => frame.page(
             View::Lanes,
             &title,
             "/live/lanes",
-            &html! { h1.vh { (title) } (content) },
+            &html! { h1.vh { (title) } (content) (waivers) },
         ),
         Err(status) => load_error_page(&status),
     }
 }
 
 pub(crate) async fn live(api: ApiClient, frame: Frame) -> Response {
+    let waivers = crate::targeting::scan_waivers(&api, &frame).await;
     match overview(&api, &frame).await {
-        Ok(content) => html! { (frame.live_fragments()) (content) }.into_response(),
+        Ok(content) => html! { (frame.live_fragments()) (content) (waivers) }.into_response(),
         Err(status) => load_error_page(&status),
     }
 }

@@ -17,6 +17,7 @@
 //! | `examinations`, `targeting`, `search`, `rollout`, `reports`, `vessels`, `bills`, `recovery` | one area each, with its own routes |
 //! | `uploads`, `multipart` | uploading lists, scans, gate-outs and watch lists; forms with files |
 //! | `jobs` | scanners and backups; policy training; the share of images that a second analyst reads |
+//! | `mail` | the settings for e-mail about urgent alarms |
 //! | `controls`, `input_format` | forms that preserve their input; parsing of entered dates and numbers |
 //! | `reading_room`, `station` | the pages of image analysts, and the workstation that they share |
 //! | `me` | the user's identity and permissions |
@@ -25,6 +26,7 @@
 //! | `verdict`, `score_breakdown` | a case's localized headline, and its score breakdown |
 //! | `changes` | changes to a case since its page was opened |
 //! | `gate` | a case's open release conditions |
+//! | `gatehouse`, `qr_code` | the guard's page, and the slip that a driver shows there |
 //! | `declaration`, `notes`, `history`, `compare` | a case's goods, notes and radiation alarm, record of decisions, and similar cargo |
 //! | `selection` | a case's selected control (such as a scan), hold, examination result and parties |
 //! | `visit` | a case's vessel calls, bills, permit and pickup parties; permitting a move and closing the visit |
@@ -65,6 +67,7 @@ mod form;
 mod formatting;
 mod frame;
 mod gate;
+mod gatehouse;
 mod handover;
 mod help;
 mod history;
@@ -76,6 +79,7 @@ mod lanes;
 mod language;
 mod log;
 mod login;
+mod mail;
 mod material;
 mod me;
 mod multipart;
@@ -85,6 +89,7 @@ mod people;
 mod pilot;
 mod policies;
 mod practice;
+mod qr_code;
 mod queue;
 mod reading_room;
 mod readings;
@@ -140,6 +145,7 @@ pub fn router(backend: Backend) -> Router {
         .route("/queue", get(queue::page))
         .route("/live/queue", get(queue::live))
         .merge(case::routes())
+        .merge(gatehouse::routes())
         .route("/case/{inspection}/reserve", post(handover::reserve))
         .route("/case/{inspection}/reassign", post(handover::reassign))
         .route("/queue/next", post(handover::take_next_case))
@@ -153,6 +159,7 @@ pub fn router(backend: Backend) -> Router {
         .route("/help", get(help::page))
         .route("/language", post(language::set_language))
         .route("/alarms", get(alarms::page).post(alarms::acknowledge_or_shelve))
+        .route("/alarms/together", post(alarms::acknowledge_together))
         .route("/alarms/instruction", post(alarms::set_instruction))
         .route("/policies", get(policies::page).post(policies::reset_chart))
         .route("/policies/{digest}", get(policies::comparison_page))
@@ -165,6 +172,7 @@ pub fn router(backend: Backend) -> Router {
         .route("/login", get(login::page).post(login::redeem_link))
         .merge(account::routes())
         .route("/people", get(people::page).post(people::submit))
+        .route(mail::PAGE_PATH, get(mail::page).post(mail::submit))
         .route("/login/provider", post(login::redirect_to_provider))
         .route("/login/done", get(login::provider_callback))
         .route("/logout", post(login::logout))
@@ -211,6 +219,7 @@ fn static_files() -> Router {
         .route("/changes.js", script(include_str!("../assets/changes.js")))
         .route("/columns.js", script(include_str!("../assets/columns.js")))
         .route("/case.js", script(include_str!("../assets/case.js")))
+        .route("/gatehouse.js", script(include_str!("../assets/gatehouse.js")))
         .route("/today.js", script(include_str!("../assets/today.js")))
         .route("/photos.js", script(include_str!("../assets/photos.js")))
         .route("/proof.js", script(include_str!("../assets/proof.js")))

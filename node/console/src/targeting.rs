@@ -9,6 +9,7 @@ mod grounds;
 mod holds;
 mod rules;
 mod traders;
+mod waivers;
 mod watchlists;
 
 use axum::Router;
@@ -19,13 +20,14 @@ use portcullis_proto::v1::targeting_service_client::TargetingServiceClient;
 
 use crate::Backend;
 use crate::api_client::ApiClient;
-use crate::controls::notice;
+use crate::controls::{SCAN_WAIVERS_PATH, notice};
 use crate::frame::{Frame, View};
 use crate::language::say;
 
 pub(crate) use approvals::{rejection_forms, section as approvals};
 pub(crate) use grounds::grounds;
 pub(crate) use holds::{bill_form as bill_hold_form, list as hold_list};
+pub(crate) use waivers::summary as scan_waivers;
 pub(crate) use watchlists::case_hits as hits;
 
 const HOLDS_PATH: &str = "/targeting";
@@ -40,6 +42,8 @@ pub(crate) fn routes() -> Router<Backend> {
         .route("/targeting/rules/retirement", post(rules::retire))
         .route("/targeting/traders", post(traders::add))
         .route("/targeting/watchlists/removal", post(traders::remove))
+        .route(SCAN_WAIVERS_PATH, get(waivers::page).post(waivers::propose))
+        .route(waivers::RESPONSE_PATH, post(waivers::respond))
         .route(WATCHLISTS_PATH, get(watchlists::page).post(watchlists::check))
 }
 
@@ -47,13 +51,17 @@ fn client(api: &ApiClient) -> TargetingServiceClient<ApiClient> {
     TargetingServiceClient::new(api.clone())
 }
 
-/// Renders one of the three tabs. `done` selects the confirmation message for the preceding action.
+/// Renders one of the tabs. `done` selects the confirmation message for the preceding action.
 fn tab_page(frame: &Frame, current: &str, done: &str, content: &Markup) -> Response {
-    let tabs = [
+    let mut tabs = vec![
         (HOLDS_PATH, say!("holds-tab")),
         (RULES_PATH, say!("rules-tab")),
         (WATCHLISTS_PATH, say!("hits-tab")),
+        (SCAN_WAIVERS_PATH, say!("waivers-tab")),
     ];
+    if frame.may_call("UploadService/OrderScans") {
+        tabs.push(("/uploads/orders", say!("orders-title")));
+    }
     let confirmation = match done {
         "held" => Some(say!("holds-done")),
         "bill-held" => Some(say!("bill-done-held")),
@@ -61,6 +69,7 @@ fn tab_page(frame: &Frame, current: &str, done: &str, content: &Markup) -> Respo
         "requested" => Some(say!("approvals-done-requested")),
         "approved" => Some(say!("approvals-done")),
         "rejected" => Some(say!("approvals-done-rejected")),
+        "waiver-ended" => Some(say!("waivers-done-ended")),
         "added" => Some(say!("rules-done-added")),
         "listed" => Some(say!("traders-done")),
         "unlisted" => Some(say!("traders-done-removed")),

@@ -224,6 +224,7 @@ fn circumstance_text(headline: &pb::Headline) -> Option<String> {
         // The reason for stopping the container no longer applies, but the case still needs a decision.
         Control::Ended => say!("control-ended"),
         Control::NotScanned => say!("control-not-scanned"),
+        Control::ScanWaived => say!("control-scan-waived"),
         Control::LeftUnreleased => say!("control-left-unreleased"),
         Control::SeizureReversed => say!("control-seizure-reversed"),
         Control::Unannounced => say!("control-unannounced"),

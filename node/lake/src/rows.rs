@@ -332,7 +332,9 @@ impl Decision {
                 cause: Cause::Scan(_) | Cause::Alarm(_),
                 ..
             } => decision.automatic = true,
-            Event::CauseRemoved { .. } => (decision.automatic, decision.four_eyes) = (false, true),
+            Event::CauseRemoved { .. } | Event::ScanWaived { .. } => {
+                (decision.automatic, decision.four_eyes) = (false, true)
+            }
             Event::ImageReviewSettled { outcome, .. } => decision.automatic = outcome.is_none(),
             Event::RelatedFindNoted { .. } | Event::ImageReviewOpened { revokes: true, .. } => {
                 decision.automatic = true
@@ -349,6 +351,7 @@ impl Decision {
             Event::HoldPlaced { .. }
             | Event::ObservationEnded { .. }
             | Event::RescanOrdered { .. }
+            | Event::ScanWaiverRevoked { .. }
             | Event::RemovalAuthorized { .. }
             | Event::StopApplied { .. }
             | Event::StopRemoved { .. }
@@ -386,6 +389,7 @@ fn ground_code(ground: &Ground) -> &'static str {
         Ground::Risk(_) => "risk",
         Ground::Budget => "budget",
         Ground::Tie => "tie",
+        Ground::Order(_) => "order",
         Ground::Manifest => "manifest",
         Ground::Referral(_) => "referral",
         Ground::Carried(_) => "carried",

@@ -127,7 +127,11 @@ impl LaneStats {
             | Event::Enqueued { inspection } => {
                 self.queued.insert(*inspection, leaf.at);
             }
+            Event::ScanWaived { inspection, .. } => {
+                self.queued.remove(inspection);
+            }
             Event::Selected { inspection, stage, .. }
+            | Event::ScanWaiverRevoked { inspection, stage, .. }
             | Event::CauseRemoved {
                 inspection,
                 stage: Some(stage),

@@ -1,4 +1,4 @@
-//! `portcullis alarm ls`, `ack`, `shelve` and `instruction`.
+//! `portcullis alarm ls`, `ack`, `ack-all`, `shelve` and `instruction`.
 
 use std::path::PathBuf;
 
@@ -14,7 +14,7 @@ use super::request::{RequestOptions, build_context, print_receipt, to_proto_cont
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout};
-use crate::output::Output;
+use crate::output::{Output, print_stderr};
 
 /// Alarms.
 #[derive(Debug, Clone, Subcommand)]
@@ -35,6 +35,24 @@ Example:
         /// Your findings, recorded in the log.
         #[arg(long)]
         reason: String,
+        /// Request options.
+        #[command(flatten)]
+        options: RequestOptions,
+    },
+    /// Acknowledge the alarms of one kind together. Without --up-to, it only lists them.
+    #[command(after_help = "\
+Examples:
+  portcullis alarm ack-all exit
+  portcullis alarm ack-all exit --up-to 812 --reason \"checked against the gate's book\"")]
+    AckAll {
+        /// The part of the alarms' names before the colon.
+        kind: String,
+        /// Log entry that the listing printed. Alarms raised after it stay.
+        #[arg(long, value_name = "ENTRY", requires = "reason")]
+        up_to: Option<u64>,
+        /// Your findings, recorded in the log.
+        #[arg(long, requires = "up_to")]
+        reason: Option<String>,
         /// Request options.
         #[command(flatten)]
         options: RequestOptions,
@@ -131,11 +149,18 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: AlarmCo
                 context: to_proto_context(&context),
                 alarm: alarm.clone(),
                 reason,
+                seen_entry: None,
             };
             let applied = cluster.call(&request).await?.applied;
             let summary = format!("{alarm} is acknowledged");
             print_receipt(output, applied, &context, json!({ "alarm": alarm }), &summary)
         }
+        AlarmCommand::AckAll {
+            kind,
+            up_to,
+            reason,
+            options,
+        } => acknowledge_kind(cluster, output, &kind, up_to.zip(reason), &options).await,
         AlarmCommand::Shelve {
             alarm,
             until,
@@ -158,6 +183,68 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: AlarmCo
             print_receipt(output, applied, &context, extra_fields, &format!("{alarm} is shelved"))
         }
     }
+}
+
+/// Lists the unacknowledged alarms of a kind or, given the last entry seen and a reason, acknowledges each of them.
+async fn acknowledge_kind(
+    cluster: &Cluster,
+    output: &mut Output,
+    kind: &str,
+    confirmation: Option<(u64, String)>,
+    options: &RequestOptions,
+) -> Result<Exit, Failure> {
+    if options.request_id.is_some() {
+        return Err(Failure::usage(
+            "--request-id",
+            "leave it out; this command is safe to repeat",
+        ));
+    }
+    let request = v1::ListAlarmsRequest {
+        consistency: v1::Consistency::Quorum.into(),
+        with_shelved: false,
+    };
+    let mut list = cluster.call(&request).await?;
+    list.alarms
+        .retain(|alarm| alarm.acknowledged.is_none() && alarm.name.split(':').next() == Some(kind));
+    let Some(latest) = list.alarms.iter().map(|alarm| alarm.entry).max() else {
+        let failure = Failure::new(Exit::NotFound, format!("no alarm of the kind {kind} is unacknowledged"));
+        return Err(failure.with_hint("list the alarms: portcullis alarm ls"));
+    };
+    let Some((up_to, reason)) = confirmation else {
+        output.print_document(
+            || to_json("ListAlarmsResponse", &list),
+            |layout| format_alarms(&list.alarms, layout),
+        )?;
+        print_stderr(format!(
+            "To acknowledge these: portcullis alarm ack-all {kind} --up-to {latest} --reason TEXT"
+        ));
+        return Ok(Exit::Ok);
+    };
+    let (mut acknowledged, mut exit) = (Vec::new(), Exit::Ok);
+    for alarm in list.alarms.iter().filter(|alarm| alarm.entry <= up_to) {
+        let request = v1::AcknowledgeAlarmRequest {
+            context: to_proto_context(&build_context(options, None)?),
+            alarm: alarm.name.clone(),
+            reason: reason.clone(),
+            seen_entry: Some(alarm.entry),
+        };
+        match cluster.call(&request).await {
+            Ok(_) => acknowledged.push(&alarm.name),
+            Err(failure) if matches!(failure.exit, Exit::Precondition | Exit::NotFound) => {
+                print_stderr(format!("{}: {failure}", alarm.name));
+                exit = failure.exit;
+            }
+            Err(failure) => {
+                return Err(failure.with_hint(format!("{} were acknowledged before this", acknowledged.len())));
+            }
+        }
+    }
+    let remaining = list.alarms.len() - acknowledged.len();
+    output.print_document(
+        || json!({ "acknowledged": acknowledged, "remaining": remaining }),
+        |_| format!("{} acknowledged, {remaining} remaining", acknowledged.len()),
+    )?;
+    Ok(exit)
 }
 
 /// Resolves `text` to an alarm name. Text with a colon is already a name; otherwise it must be a container with exactly

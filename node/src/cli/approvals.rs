@@ -72,7 +72,10 @@ impl PendingItem {
                 true => action,
                 false => format!("{action} {}", short_digest(&approval.hit)),
             },
-            subject: words::hold_target(&approval.equipment_id, &approval.bill),
+            subject: match approval.action.as_str() {
+                "waive_scans" => format!("waiver-{}", approval.entry),
+                _ => words::hold_target(&approval.equipment_id, &approval.bill),
+            },
             inspection: approval.inspection,
             requested_by: approval.requested_by.clone(),
             expires_at_ms: approval.expires_at_ms,
@@ -153,6 +156,17 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: ApprovalsA
         );
         return Err(Failure::new(Exit::Precondition, message).with_hint(hint));
     };
+    if let Request::Approval(approval) = &request
+        && approval.action == "waive_scans"
+    {
+        let (verb, id) = (if approves { "confirm" } else { "end" }, approval.entry);
+        return Err(Failure::new(
+            Exit::Precondition,
+            "read the terms of a scan waiver before you answer it",
+        )
+        .with_hint("portcullis selection scan-waiver ls")
+        .with_hint(format!("portcullis selection scan-waiver {verb} {id} --reason TEXT")));
+    }
     let (context, reason) = (to_proto_context(&request_context), respond_args.reason);
     let (applied, state) = match approves {
         true => match approve(cluster, request, context, reason).await? {

@@ -1,5 +1,7 @@
 //! `portcullis selection`: shows, waives and withdraws the selection of containers for customs controls.
 
+mod order;
+mod scan_waiver;
 pub(super) mod show;
 mod status;
 mod withdraw;
@@ -8,6 +10,8 @@ use clap::{Args, Subcommand};
 use portcullis_proto::v1;
 use serde_json::json;
 
+pub use self::order::OrderScansArgs;
+use self::scan_waiver::ScanWaiverArgs;
 pub use self::withdraw::WithdrawCauseArgs;
 use super::request::{RequestOptions, build_context, print_receipt, to_proto_context};
 use super::rule::with_option_name;
@@ -39,6 +43,12 @@ Example:
         #[command(flatten)]
         options: RequestOptions,
     },
+    /// Waive the scans of many containers while a scanner is down. Two officers sign once each.
+    #[command(after_help = "\
+Examples:
+  portcullis selection scan-waiver propose --terminal T1 --all --reason \"X-ray is down\"
+  portcullis selection scan-waiver confirm 812 --reason \"repair is ordered\"")]
+    ScanWaiver(ScanWaiverArgs),
     /// Withdraw a wrong find or watch list from all containers that it stops. It takes effect when a second officer runs the same command.
     #[command(after_help = "\
 Example:
@@ -54,6 +64,11 @@ Example:
 Example:
   portcullis selection approvals")]
     Approvals,
+    /// Order scans of the containers in a list, before or after their manifests. Exits with 6 if a row needs checking.
+    #[command(after_help = "\
+Example:
+  portcullis selection order today.xlsx")]
+    Order(OrderScansArgs),
 }
 
 /// Identifies the inspection that a command applies to.
@@ -95,7 +110,9 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Selecti
             let extra_fields = json!({ "inspection": inspection, "awaits_officer": waived.awaits_officer });
             print_receipt(output, waived.applied, &context, extra_fields, &message)
         }
+        SelectionCommand::ScanWaiver(args) => scan_waiver::run(cluster, output, args).await,
         SelectionCommand::Withdraw(args) => withdraw::run(cluster, output, args).await,
+        SelectionCommand::Order(args) => order::run(cluster, output, args).await,
         SelectionCommand::Status => status::run(cluster, output).await,
         SelectionCommand::Approvals => super::approvals::list(cluster, output).await,
     }

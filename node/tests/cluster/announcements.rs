@@ -156,6 +156,7 @@ async fn unauthorised_exit_raises_an_alarm_and_released_container_can_be_held() 
     assert_eq!(active.iter().map(|alarm| &alarm.name).collect::<Vec<_>>(), [&name]);
     let ack_request = |request: &str, alarm: &str| {
         let request = pb::AcknowledgeAlarmRequest {
+            seen_entry: None,
             context: request_context(request),
             alarm: alarm.to_owned(),
             reason: "it was brought back".to_owned(),

@@ -39,7 +39,7 @@ fn write_history(port: &TestSeaport, period: Period) -> GroundTruth {
 }
 
 /// Runs a report, retrying while the index is being built.
-async fn report(port: &TestSeaport, user: &str, line: &str) -> Value {
+pub(crate) async fn report(port: &TestSeaport, user: &str, line: &str) -> Value {
     eventually("the report is ready", async || {
         let output = port
             .run_as(user, &Vec::from_iter(["report"].into_iter().chain(line.split(' '))))

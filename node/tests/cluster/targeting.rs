@@ -127,6 +127,65 @@ async fn selection_takes_two_officers_to_undo_and_its_reasons_are_hidden_from_te
 }
 
 /// Starts a cluster with a scan budget of 0, so that only rules and holds select containers for a scan.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: screening"]
+async fn scans_are_waived_and_alarms_acknowledged_in_bulk() {
+    let port = selective_port().await;
+    let run = async |who: &str, line: &str| port.run_as(who, &Vec::from_iter(line.split(' '))).await;
+    let waiver = async |who: &str, line: &str| run(who, &format!("selection scan-waiver {line} --reason broken")).await;
+    announce(&port, RULE_TARGET, "steel").await;
+    wait_for_stage(&port, RULE_TARGET, "released").await;
+    a_new_rule_reselects(&port).await;
+
+    let id = waiver(BEN, "propose --terminal T1 --all").await.ok_json()["waiver"].take();
+    assert_eq!(run(CLEO, "approvals").await.ok_json()["approvals"][0]["entry"], id);
+    let confirm = format!("confirm {id}");
+    for (who, code) in [(BEN, 6), (DAN, 4), (TERMINAL, 4)] {
+        assert_eq!(waiver(who, &confirm).await.code, Some(code), "{who}");
+    }
+    waiver(CLEO, &confirm).await.ok_json();
+    announce(&port, TIP_TARGET, "steel").await;
+    wait_for_stage(&port, TIP_TARGET, "released").await;
+    assert_eq!(
+        run(BEN, "selection scan-waiver ls").await.ok_json()["waivers"][0]["waived_in_port"],
+        2
+    );
+    let show = format!("inspection show {RULE_TARGET}");
+    for (who, learns_of_waiver) in [(BEN, true), (TERMINAL, false)] {
+        let shown = run(who, &show).await.ok_json().to_string();
+        assert_eq!(shown.contains("waived"), learns_of_waiver, "{shown}");
+    }
+    let report = crate::reports::report(&port, DAN, "kpi").await.to_string();
+    assert!(report.contains("image_waived"), "{report}");
+    waiver(BEN, &format!("end {id} --revoke")).await.ok_json();
+    wait_for_stage(&port, RULE_TARGET, "queued").await;
+
+    for container in [RULE_TARGET, TIP_TARGET] {
+        run(TERMINAL, &format!("inspection exit {container}")).await;
+    }
+    let listed = run(BEN, "alarm ack-all exit").await.ok_json();
+    let seen = listed["alarms"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .filter_map(|alarm| alarm["entry"].as_u64())
+        .max()
+        .unwrap();
+    run(TERMINAL, "inspection exit TCLU7654320").await;
+    let result = run(BEN, &format!("alarm ack-all exit --up-to {seen} --reason traced"))
+        .await
+        .ok_json();
+    assert_eq!(
+        result["acknowledged"],
+        json!([TIP_TARGET, RULE_TARGET].map(|id| format!("exit:{id}")))
+    );
+    assert_eq!(result["remaining"], 1);
+
+    let pack = port.path("pack");
+    port.run_as(BEN, &["audit", "export", "--to", &pack]).await.ok_json();
+    crate::tls_cluster::run(&["audit", "verify", &pack]).await.ok_json();
+}
+
 async fn selective_port() -> TestSeaport {
     let port = TestSeaport::launch().await;
     for person in ["cleo", "dan"] {

@@ -85,6 +85,7 @@ mod tests {
     fn invalid_acknowledgement_fields_are_reported() {
         let decode = |alarm: &str, reason: &str| {
             let request = pb::AcknowledgeAlarmRequest {
+                seen_entry: None,
                 context: Some(encode_context(&samples::context())),
                 alarm: alarm.to_owned(),
                 reason: reason.to_owned(),

@@ -114,6 +114,8 @@ impl Audience {
             E::StopApplied { .. }
             | E::ObservationEnded { .. }
             | E::RelatedFindNoted { .. }
+            | E::ScanWaived { .. }
+            | E::ScanWaiverRevoked { .. }
             | E::StopRemoved { released: true, .. } => Disclosure::Clearance,
             E::RuleAdded { .. }
             | E::StopPlaced { .. }
@@ -128,6 +130,7 @@ impl Audience {
             | E::StopLifted { .. }
             | E::StopRemoved { .. }
             | E::RuleRetired { .. }
+            | E::ScansOrdered { .. }
             | E::ListImported { .. }
             | E::ListRemoved { .. }
             | E::HoldPlaced { .. }
@@ -148,6 +151,7 @@ impl Audience {
             | E::NoteRetracted { .. }
             | E::Reassigned { .. }
             | E::SafetyInstructionSet { .. }
+            | E::OfficeNamed { .. }
             | E::ColumnsRemembered { .. }
             | E::BillCargoRecorded { .. }
             | E::PolicyProposed { .. }
@@ -161,8 +165,11 @@ impl Audience {
             | E::RolloutRequirementsSet { .. }
             | E::PhotoAdded { .. }
             | E::DrawKeySet { .. }
+            | E::ScanWaiverChanged { .. }
             | E::WebhookChanged { .. }
             | E::WebhooksAdvanced { .. }
+            | E::MailConfigured { .. }
+            | E::MailSent { .. }
             | E::JobChanged { .. }
             | E::SharingChanged { .. }
             | E::ShareQueried { .. }
@@ -362,7 +369,10 @@ mod tests {
                     };
                     public_event("hold_placed", false, Some(Details::HoldPlaced(public)))
                 }
-                Event::Approved { stage: Some(_), .. } => public_event(CLEARANCE_CHANGED, true, None),
+                Event::ScanWaiverRevoked { .. } => public_event(CLEARANCE_CHANGED, false, None),
+                Event::Approved { stage: Some(_), .. } | Event::ScanWaived { .. } => {
+                    public_event(CLEARANCE_CHANGED, true, None)
+                }
                 Event::ExaminationRecorded {
                     correction: Some(_), ..
                 } => public_event(CLEARANCE_CHANGED, false, None),
@@ -477,6 +487,8 @@ mod tests {
             "recovery_confirmed",
             "air_measured",
             "job_changed",
+            "mail_configured",
+            "mail_sent",
             "bill_cargo_recorded",
             "columns_remembered",
         ];

@@ -14,7 +14,7 @@ use crate::selection::{encode_channel, encode_indicator, encode_sensor_list};
 /// to be read from the personal data store.
 pub fn encode_selection(ledger: &Ledger, case: &Inspection, selection: &Selection) -> pb::SelectionRecord {
     let (controls, targeting) = (&selection.controls, &case.targeting);
-    let scan_due = controls.scan && case.conclusion.is_none();
+    let scan_due = controls.scan && case.conclusion.is_none() && case.waived_scan().is_none();
     pb::SelectionRecord {
         channel: encode_channel(selection.channel()).into(),
         controls: encode_controls([controls.review, controls.scan, controls.examine]),
@@ -152,6 +152,7 @@ fn describe(ledger: &Ledger, case: &Inspection, ground: &Ground) -> (&'static st
             "The policy would not release it on its documents alone.".to_owned(),
         ),
         Ground::Referral(channel) => ("referral", format!("An officer referred it for {}.", control(channel))),
+        Ground::Order(entry) => ("order", format!("The list in log entry {} ordered a scan.", entry.0)),
         Ground::Carried(no) => ("carried", format!("It inherits the open controls of {no}.")),
     }
 }

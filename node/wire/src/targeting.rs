@@ -165,6 +165,7 @@ pub fn encode_pending_approvals(ledger: &Ledger) -> Vec<pb::PendingApproval> {
             .agency_holds()
             .filter_map(|record| encode_lift_request(ledger, record)),
     );
+    approvals.extend(crate::scan_waiver::encode_proposals(ledger));
     // All requests have the same lifetime, so expiry order equals creation order.
     approvals.sort_by_key(|approval| (approval.expires_at_ms, approval.entry));
     approvals

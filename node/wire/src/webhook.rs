@@ -16,8 +16,10 @@ use crate::invalid::{self, InvalidField, Within as _};
 use crate::watch::decode_kinds;
 
 const SECRET_PREFIX: &str = "whsec_";
+/// Subscribes to the instruction feed instead of events.
+const INSTRUCTION_CHANGED: &str = "instruction_changed";
 /// The kinds of events that can release a container.
-const RELEASING_KINDS: [&str; 10] = [
+const RELEASING_KINDS: [&str; 11] = [
     "adjudicated",
     "agency_hold_removed",
     "approved",
@@ -27,6 +29,7 @@ const RELEASING_KINDS: [&str; 10] = [
     "image_review_settled",
     "release_resumed",
     "ruled",
+    "scan_waived",
     "selected",
 ];
 
@@ -73,7 +76,14 @@ pub fn decode_name(name: &str) -> Result<WebhookName, InvalidField> {
 pub fn decode_target(target: Option<pb::WebhookTarget>) -> Result<Target, InvalidField> {
     let target = invalid::required("target", target)?;
     let decode = || {
-        let mut kinds = decode_kinds(target.kinds)?;
+        let mut kinds = match target.kinds.iter().filter(|kind| *kind == INSTRUCTION_CHANGED).count() {
+            0 => decode_kinds(target.kinds)?,
+            count if count == target.kinds.len() => target.kinds,
+            _ => {
+                let reason = format!("{INSTRUCTION_CHANGED} must be the only kind; add a second webhook for events");
+                return Err(InvalidField::new("kinds", reason));
+            }
+        };
         kinds.sort_unstable();
         kinds.dedup();
         let has = |wanted: &str| kinds.iter().any(|kind| kind == wanted);
@@ -102,6 +112,11 @@ pub fn decode_target(target: Option<pb::WebhookTarget>) -> Result<Target, Invali
         })
     };
     decode().within("target")
+}
+
+/// Returns whether a webhook receives the instruction feed instead of events.
+pub fn delivers_instructions(target: &Target) -> bool {
+    target.kinds == [INSTRUCTION_CHANGED]
 }
 
 /// Decodes the fields common to all webhook writes and combines them with `command`.
@@ -268,6 +283,16 @@ pub(crate) mod tests {
         assert!(target(&["move_permitted", "permit_cancelled"]).is_err());
         assert!(target(&["move_permitted", "permit_cancelled", CLEARANCE_CHANGED]).is_ok());
         assert!(target(&["webhooks_advanced"]).is_err() && target(&["released"]).is_err());
+    }
+
+    #[test]
+    fn instructions_are_opt_in_and_need_a_webhook_of_their_own() {
+        assert!(delivers_instructions(&target(&[INSTRUCTION_CHANGED; 2]).unwrap()));
+        assert!(!delivers_instructions(&target(&[]).unwrap()));
+        assert_eq!(
+            target(&[INSTRUCTION_CHANGED, "departed"]).unwrap_err().field,
+            "target.kinds"
+        );
     }
 
     #[test]

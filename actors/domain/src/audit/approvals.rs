@@ -60,6 +60,9 @@ impl ApprovalAudit {
                     report_violation(format!("there is no current request of {first_officer} to {action}"));
                 }
             }
+            Event::ScanWaived { waived, .. } if waived.proposed_by == waived.confirmed_by => {
+                report_violation(format!("{} alone waives a scan", waived.proposed_by))
+            }
             Event::RequestRejected {
                 request: RequestKey::Action(action),
                 ..

@@ -86,7 +86,8 @@ impl ExitAudit {
             } if verdict.tier == Tier::Release => {
                 self.cleared.insert(*inspection);
             }
-            Event::Observed { inspection, .. }
+            Event::ScanWaived { inspection, .. }
+            | Event::Observed { inspection, .. }
             | Event::EvidenceCompleted {
                 inspection,
                 released: true,
@@ -113,6 +114,7 @@ impl ExitAudit {
                 }
             }
             Event::Selected { inspection, stage, .. }
+            | Event::ScanWaiverRevoked { inspection, stage, .. }
             | Event::ImageReviewSettled {
                 inspection,
                 stage: Some(stage),

@@ -62,6 +62,8 @@ struct Visit {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum ReleasedBy {
     System,
+    /// Like `System`, but two officers have waived the image.
+    Waiver,
     OneOfficer,
     TwoOfficers,
 }
@@ -176,6 +178,7 @@ impl Visit {
             Event::ExaminationRecorded { examination, .. } => {
                 (self.examined, self.has_find) = (true, !examination.finds.is_empty())
             }
+            Event::ScanWaived { .. } => return Some(ReleasedBy::Waiver),
             Event::RescanOrdered { .. } => self.rescan_ordered = true,
             Event::EvidenceCompleted { released, .. } => {
                 self.rescan_ordered = false;
@@ -267,10 +270,11 @@ impl Visit {
     }
 
     fn unmet_condition(&self, released_by: ReleasedBy) -> Option<&'static str> {
-        let unreviewed = released_by == ReleasedBy::System;
+        let unreviewed = matches!(released_by, ReleasedBy::System | ReleasedBy::Waiver);
         let lacks_check = self
             .missing_sensors
             .iter()
+            .filter(|sensor| released_by != ReleasedBy::Waiver || **sensor != Modality::Radiography)
             .any(|sensor| !self.examined || *sensor == Modality::Radiation);
         let conditions = [
             (self.seized, "although it is seized"),

@@ -48,6 +48,7 @@ struct Visit {
     needs_passive_scan: bool,
     document_check_due: bool,
     examination_due: bool,
+    scan_waived: bool,
     had_pass: bool,
     concluded: bool,
     seized: bool,
@@ -107,7 +108,7 @@ impl SelectionAudit {
                 let selective = self.draws.is_policy_selective() && coverage.covers(*inspection);
                 let visit = self.visit_mut(*inspection);
                 visit.awaits_selection = selective && !visit.had_pass;
-                visit.stopped_by_scan = false;
+                (visit.stopped_by_scan, visit.scan_waived) = (false, false);
             }
             Event::PassStarted { inspection, .. } => self.visit_mut(*inspection).had_pass = true,
             Event::Selected {
@@ -119,6 +120,13 @@ impl SelectionAudit {
                 self.check_selection(leaf, coverage, report_violation);
                 released = (*stage == Stage::Released).then_some((inspection, equipment));
             }
+            Event::ScanWaived {
+                inspection, equipment, ..
+            } => {
+                self.visit_mut(*inspection).scan_waived = true;
+                released = Some((inspection, equipment));
+            }
+            Event::ScanWaiverRevoked { inspection, .. } => self.visit_mut(*inspection).scan_waived = false,
             Event::HoldPlaced { equipment, .. } => drop(self.holds.insert(equipment.clone())),
             Event::Approved {
                 inspection,
@@ -210,7 +218,7 @@ impl SelectionAudit {
                 released: true,
                 ..
             } => released = Some((inspection, equipment)),
-            // Two officers confirmed the exit during recovery, so the next visit inherits nothing.
+            // The exit was ordinary, or two officers confirmed it during recovery, so the next visit inherits nothing.
             Event::VisitClosed {
                 inspection,
                 closure: Closure::LeftEarly,
@@ -308,6 +316,7 @@ impl SelectionAudit {
         };
         visit.document_check_due |= added.review || (controls.review && !previous_controls.review);
         visit.examination_due |= added.examine || (controls.examine && !previous_controls.examine);
+        visit.scan_waived &= !added.scan;
         visit.concluded |=
             !coverage.covers(*inspection) && matches!(stage, Stage::Released | Stage::UnderReview | Stage::Held);
         (visit.awaits_selection, visit.needs_passive_scan) = (false, !selection.passive.is_empty());
@@ -372,7 +381,7 @@ impl SelectionAudit {
         let reasons = [
             (visit.awaits_selection, "without a selection"),
             (
-                needs_scan && !visit.concluded && !visit.stopped_by_scan,
+                needs_scan && !visit.concluded && !visit.stopped_by_scan && !visit.scan_waived,
                 "before its scan",
             ),
             (visit.examination_due, "before its examination"),

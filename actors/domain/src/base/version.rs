@@ -150,7 +150,12 @@ rules! {
     V7 GoodsTextIsRead "Rules use the goods and codes that a description names, without its stock phrases. Descriptions can be longer.",
     V7 BillsSpanContainers "A bill's mass limits its containers, and its goods and parties count for every container that could hold them.",
     V7 IndicatorsRankCargo "Published risk indicators rank containers without a trained model, and a choice among equal scores is a draw.",
+    V7 ListsOrderScans "A list of container numbers orders scans, before or after their documents.",
+    V7 OrdinaryExitsEndVisits "While all lanes only observe, an exit without a suspicion raises no alarm and ends the visit.",
+    V7 ScansAreWaived "Two officers can waive the scans of a list of containers, or of a terminal for a period.",
     V7 ColumnsAreRemembered "The meaning that a clerk chooses for a list's header is remembered.",
+    V7 UrgentAlarmsAreMailed "Urgent alarms are counted until they have been sent by e-mail.",
+    V7 OfficesHaveNames "The office has a name, which is printed on slips.",
 }
 
 impl Version {

@@ -257,6 +257,7 @@ fn describe_circumstance(circumstance: Circumstance, grounds: &[&str]) -> String
         // The reason for stopping the container has ended, but the case is still open.
         Circumstance::Ended => "It was stopped earlier and still needs a decision",
         Circumstance::NotScanned => "No scan was required",
+        Circumstance::ScanWaived => "Two officers waived its scan",
         Circumstance::LeftUnreleased => "A gate reported that it left without a release",
         Circumstance::SeizureReversed => "Two officers reversed its seizure",
         Circumstance::Unannounced => "It was scanned, and no document has named it yet",

@@ -111,6 +111,8 @@ pub enum Circumstance {
     ReadUnreadable,
     /// The scan was uploaded manually, and no officer other than the uploader has decided yet.
     ScanUploaded,
+    /// The container was released under a scan waiver.
+    ScanWaived,
 }
 
 /// The audience of a headline, which determines how much is disclosed.
@@ -138,6 +140,9 @@ pub fn headline(case: &Inspection, explanation: Option<&Explanation>, audience: 
         None => Cause::from_verdict(verdict, &[], &[], None),
     });
     let cause = cause.map(|cause| with_inherited_alarm(case, cause));
+    // The waiver has settled a conclusion whose only reason was the missing image.
+    let cause = cause
+        .filter(|item| case.waived_scan().is_none() || item.reason.unmet_sensor().is_none() || case.has_open_gaps());
     let flagged = cause.as_ref().is_some_and(|item| item.reason != Reason::NothingAgainst);
     // If an image analyst objected to the scan, omit a cause that would only say "No risk indicators".
     let has_adverse_review =
@@ -355,6 +360,9 @@ fn main_circumstance(case: &Inspection, audience: HeadlineAudience, flagged: boo
         }
         None if is_stopped && case.needs_officer() && !flagged => Circumstance::DocumentCheck,
         None if is_stopped && !flagged => Circumstance::Ended,
+        None if cleared && case.waived_scan().is_some() && case.adjudications.is_empty() => {
+            return is_customs.then_some(Circumstance::ScanWaived);
+        }
         None if cleared && case.conclusion.is_none() && case.adjudications.is_empty() => Circumstance::NotScanned,
         None => return None,
     })
@@ -364,7 +372,7 @@ fn ground_kinds(case: &Inspection) -> Vec<&'static str> {
     let mut kinds = Vec::new();
     for ground in case.targeting.selection.iter().flat_map(|selection| &selection.grounds) {
         let kind = match ground {
-            Ground::Everything | Ground::Budget | Ground::Tie | Ground::NotChecked(_) => continue,
+            Ground::Everything | Ground::Order(_) | Ground::Budget | Ground::Tie | Ground::NotChecked(_) => continue,
             Ground::Rule(_) => "rule",
             Ground::RuleUnknown(_) => "rule_unknown",
             Ground::List(hit) if case.targeting.dismissed.contains(&hit.record) => "list_dismissed",

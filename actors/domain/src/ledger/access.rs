@@ -120,6 +120,9 @@ impl Ledger {
             // The ledger does not retain the terminal of an ended visit, so the request handler checks the terminal of
             // each result instead.
             ExternalBody::Rollout(crate::log::command::RolloutCommand::RecordResults(_)) => [None, None],
+            ExternalBody::Targeting(TargetingCommand::ChangeScanWaiver { change, .. }) => {
+                [self.waiver_terms(change).map(|terms| &terms.terminal), None]
+            }
             ExternalBody::ImageReview(_) => [None, None],
             ExternalBody::DefineLane(spec) => [Some(&spec.terminal), lane_terminal(spec.id)],
             ExternalBody::Adjudicate { inspection, .. }

@@ -43,6 +43,7 @@ impl Ledger {
         if self.is_rule_active(Rule::DoubtsSuspendReleases) {
             self.track_doubts(&event);
         }
+        self.track_scan_waivers(&actor, &event);
         let may_add_recovery_checks = matches!(
             event,
             Event::RecoveryStarted { .. }

@@ -8,10 +8,11 @@ type Step = fn(&mut Ledger) -> Option<Event>;
 
 /// The steps by priority. The order determines the order of log entries, so changing it needs a new cluster version.
 /// Nothing is queued for a step that the active version does not have.
-const STEPS: [Step; 15] = [
+const STEPS: [Step; 17] = [
     Ledger::next_pass_abort,
     Ledger::next_overload_event,
     Ledger::next_agency_hold_event,
+    Ledger::next_ordered_selection,
     Ledger::next_review_event,
     Ledger::next_permit_cancellation,
     |ledger| ledger.next_freeze_event(),
@@ -24,6 +25,7 @@ const STEPS: [Step; 15] = [
     Ledger::next_notice_event,
     Ledger::next_doubt_event,
     Ledger::next_completion_event,
+    Ledger::next_waiver_event,
 ];
 
 impl Ledger {

@@ -122,6 +122,8 @@ impl Ledger {
             | Event::ReleaseSuspended { .. }
             | Event::ReleaseResumed { .. }
             | Event::ImageReviewOpened { .. }
+            | Event::ScanWaived { .. }
+            | Event::ScanWaiverRevoked { .. }
             | Event::VisitClosed {
                 closure: Closure::LeftEarly,
                 cleared: false,
@@ -228,7 +230,7 @@ impl Ledger {
                     false => Err("it ends a visit that has more than clean scans".to_owned()),
                 };
             }
-            // The recovery after a restore closed this visit. An excerpt of the log does not include that recovery.
+            // A recovery or an ordinary exit closed this visit. An excerpt includes neither recoveries nor lane modes.
             Event::VisitClosed {
                 inspection,
                 closure: Closure::LeftEarly,

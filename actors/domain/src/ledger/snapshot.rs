@@ -180,8 +180,20 @@ impl Canonical for Ledger {
         if self.is_rule_active(Rule::PassesFollowVehicles) {
             self.scans.traffic.put_vehicles(out);
         }
+        if self.is_rule_active(Rule::ScansAreWaived) {
+            self.scan_waivers.put(out);
+        }
         if self.is_rule_active(Rule::ColumnsAreRemembered) {
             self.column_choices.put(out);
+        }
+        if self.is_rule_active(Rule::ListsOrderScans) {
+            self.scan_orders.put(out);
+        }
+        if self.is_rule_active(Rule::UrgentAlarmsAreMailed) {
+            self.mail.put(out);
+        }
+        if self.is_rule_active(Rule::OfficesHaveNames) {
+            self.office_name.put(out);
         }
         if self.is_rule_active(Rule::BillsSpanContainers) {
             self.reconciliation.bills.put(out);
@@ -251,11 +263,13 @@ impl Canonical for Ledger {
             replication_factor: None,
             targeting: TargetingState::default(),
             safety_instruction: String::new(),
+            office_name: String::new(),
             sharing: Sharing::default(),
             rollout: Rollout::default(),
             log_keys: imbl::Vector::new(),
             jobs: Jobs::default(),
             webhooks: Webhooks::default(),
+            mail: None,
             agency_holds: AgencyHolds::default(),
             history: History::default(),
             scans: Registry::default(),
@@ -265,6 +279,8 @@ impl Canonical for Ledger {
             unlogged_release_changes: imbl::OrdSet::new(),
             missed_checks: OrdMap::new(),
             column_choices: OrdMap::new(),
+            scan_waivers: Default::default(),
+            scan_orders: Default::default(),
         };
         if version.is_some() != (ledger.version > Version::V1.number()) {
             let detail = format!("a snapshot of version {} does not have this format", ledger.version);
@@ -381,8 +397,20 @@ impl Canonical for Ledger {
         if ledger.is_rule_active(Rule::PassesFollowVehicles) {
             ledger.scans.traffic.take_vehicles(reader)?;
         }
+        if ledger.is_rule_active(Rule::ScansAreWaived) {
+            ledger.scan_waivers = Canonical::take(reader)?;
+        }
         if ledger.is_rule_active(Rule::ColumnsAreRemembered) {
             ledger.column_choices = Canonical::take(reader)?;
+        }
+        if ledger.is_rule_active(Rule::ListsOrderScans) {
+            ledger.scan_orders = Canonical::take(reader)?;
+        }
+        if ledger.is_rule_active(Rule::UrgentAlarmsAreMailed) {
+            ledger.mail = Canonical::take(reader)?;
+        }
+        if ledger.is_rule_active(Rule::OfficesHaveNames) {
+            ledger.office_name = Canonical::take(reader)?;
         }
         if ledger.is_rule_active(Rule::BillsSpanContainers) {
             ledger.reconciliation.bills = Canonical::take(reader)?;

@@ -109,12 +109,14 @@ pub struct Ledger {
     pub(super) targeting: TargetingState,
     /// Shown to officers with a radiation alarm. Empty until configured.
     pub(super) safety_instruction: String,
+    pub(super) office_name: String,
     /// Watch list sharing with other agencies.
     pub(super) sharing: Sharing,
     pub(super) rollout: Rollout,
     pub(super) log_keys: Vector<LogKey>,
     pub(super) jobs: Jobs,
     pub(super) webhooks: Webhooks,
+    pub(super) mail: Option<crate::cluster::mail::Outbox>,
     /// Empty before cluster version 4.
     pub(super) agency_holds: AgencyHolds,
     /// Recently ended visits and retracted documents.
@@ -131,6 +133,9 @@ pub struct Ledger {
     pub(super) missed_checks: OrdMap<DeviceId, super::checks::MissedChecks>,
     /// The chosen meaning of list headers, by the header's digest. Empty before cluster version 7.
     pub(super) column_choices: OrdMap<Digest, String>,
+    pub(super) scan_waivers: super::scan_waivers::ScanWaivers,
+    /// Empty before cluster version 7.
+    pub(super) scan_orders: super::targeting::ScanOrders,
 }
 
 impl Ledger {

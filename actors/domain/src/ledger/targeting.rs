@@ -4,6 +4,7 @@
 mod approvals;
 pub(super) mod evolve;
 mod examinations;
+mod orders;
 mod privacy;
 mod registry;
 mod select;
@@ -25,6 +26,8 @@ use crate::screening::selection::{Budget, DailyCounts, Hold, Selection, Selectio
 use crate::screening::targeting::{Action, ApprovalRequest, DrawKey, RuleRecord, WatchList};
 use crate::screening::visit::Agency;
 
+pub use orders::OrderEffect;
+pub(super) use orders::ScanOrders;
 pub(super) use sharing::Sharing;
 
 /// If a container's announcement is withdrawn, its next announcement inherits the controls and the result of random
@@ -101,6 +104,11 @@ impl Ledger {
         self.targeting.carried_selections.contains_key(equipment)
     }
 
+    /// Returns the selection that a container's withdrawn visit left to its next one.
+    pub(super) fn withdrawn_selection(&self, equipment: &EquipmentId) -> Option<&Selection> {
+        Some(&self.targeting.carried_selections.get(equipment)?.selection)
+    }
+
     /// Returns the key used for random sampling.
     pub fn draw_key(&self) -> Option<&DrawKey> {
         self.targeting.draw_key.as_ref()
@@ -138,6 +146,7 @@ impl Ledger {
             T::ImportList(list) => self.import_list(list),
             T::RemoveList { name, reason } => self.remove_list(name, reason),
             T::PlaceHold { equipment, note } => self.place_hold(equipment, note),
+            T::OrderScans { containers, confirmed } => self.order_scans(containers, confirmed),
             T::Refer {
                 inspection,
                 channel,
@@ -168,8 +177,10 @@ impl Ledger {
             T::AddNote { inspection, text, mark } => self.add_note(inspection, text, mark),
             T::RetractNote { inspection, note } => self.retract_note(by, inspection, note),
             T::Reassign { inspection, to } => self.reassign(by, inspection, to),
+            T::SetOfficeName(name) => self.set_office_name(name),
             T::SetSafetyInstruction(text) => self.set_safety_instruction(text),
             T::Reject { request, reason } => self.reject_request(by, request, reason),
+            T::ChangeScanWaiver { change, reason } => self.change_scan_waiver(by, change, reason),
             T::Sharing(change) => self.change_sharing(change),
         }
     }

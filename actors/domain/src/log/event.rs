@@ -41,13 +41,14 @@ use crate::screening::drift::{ChartKey, DriftAlarm};
 use crate::screening::examination::Examination;
 use crate::screening::fusion::Verdict;
 use crate::screening::image_review::{DutyEnd, ImageReading, ImageVerdict, ReviewTask};
-use crate::screening::inspection::{PassImage, Ruling, Stage};
+use crate::screening::inspection::{PassFingerprints, Ruling, Stage};
 use crate::screening::policy::Policy;
 use crate::screening::privacy::{PrivacyRetention, Record};
 use crate::screening::report::Report;
 use crate::screening::retention::{DeletionRule, Fate, Retention};
 use crate::screening::rollout::{Canary, Comparison, Evaluation, FairnessCheck, ReferenceOutcome, Requirements, Side};
 use crate::screening::ruling::FirstRuling;
+use crate::screening::scan_waiver::{WaivedScan, WaiverChange};
 use crate::screening::scans::ScanResult;
 use crate::screening::selection::draw::PublicKey;
 use crate::screening::selection::{Controls, Hold, Selection};
@@ -509,8 +510,8 @@ events! {
             pass: PassNo,
             /// The new evidence.
             evidence: Vec<Evidence>,
-            /// The result of the check for a copied image.
-            image: PassImage,
+            /// Identifies the image and counts, so that later copies are found.
+            fingerprints: PassFingerprints,
             /// Whether all sources have now finished reporting.
             completes_pass: bool,
         },
@@ -789,6 +790,20 @@ events! {
             /// The stated reason.
             reason: String,
         },
+        /// The e-mail settings were changed.
+        124 => MailConfigured as "mail_configured" about [] personal [settings] {
+            /// The commitment to the settings, or `None` to turn e-mail off.
+            settings: Option<Digest>,
+            /// The id of each address in the settings.
+            recipients: Vec<u64>,
+        },
+        /// The mail server accepted messages about urgent alarms.
+        125 => MailSent as "mail_sent" about [] {
+            /// The ids of the recipients.
+            recipients: Vec<u64>,
+            /// Their new cursor: the number of alarms of each kind since e-mail was turned on.
+            totals: Vec<(String, u64)>,
+        },
     }
 
     Retention {
@@ -1007,6 +1022,11 @@ events! {
             /// The stated reason.
             reason: String,
         },
+        /// A list ordered scans. Each container's selection refers to this entry.
+        115 => ScansOrdered as "scans_ordered" about [] {
+            /// The containers.
+            containers: Vec<EquipmentId>,
+        },
         /// A container was put on hold.
         85 => HoldPlaced as "hold_placed" about [inspection, equipment] personal [note] {
             /// Its inspection; none if it is not announced.
@@ -1043,6 +1063,33 @@ events! {
             reason: String,
             /// The inspection's new stage, if changed.
             stage: Option<Stage>,
+        },
+        /// An officer proposed, confirmed or ended a scan waiver.
+        205 => ScanWaiverChanged as "scan_waiver_changed" about [] {
+            /// The action.
+            change: WaiverChange,
+            /// The officer's reason.
+            reason: String,
+        },
+        /// A waiver released a container that waited only for its scan.
+        206 => ScanWaived as "scan_waived" about [inspection, equipment] {
+            /// The inspection.
+            inspection: InspectionNo,
+            /// The container.
+            equipment: EquipmentId,
+            /// The waiver, and the checks that it replaced.
+            waived: Arc<WaivedScan>,
+        },
+        /// A container that a waiver had released needs its scan again.
+        207 => ScanWaiverRevoked as "scan_waiver_revoked" about [inspection, equipment] {
+            /// The inspection.
+            inspection: InspectionNo,
+            /// The container.
+            equipment: EquipmentId,
+            /// The waiver.
+            waiver: EntryNo,
+            /// The inspection's new stage.
+            stage: Stage,
         },
         /// The key used to select containers at random was published.
         90 => DrawKeySet as "draw_key_set" about [] personal [secret] {
@@ -1129,6 +1176,11 @@ events! {
         113 => SafetyInstructionSet as "safety_instruction_set" about [] {
             /// The instruction.
             text: String,
+        },
+        /// The office's name was set.
+        118 => OfficeNamed as "office_named" about [] {
+            /// The name.
+            name: String,
         },
     }
 

@@ -104,6 +104,9 @@ impl Inspection {
         let evidence_may_change = !self.pass_complete || matches!(event, events_in!(Scanner));
         let assessed_evidence = (self.rollout.assessment.is_some() && evidence_may_change).then(|| self.evidence_set());
         self.dispatch_event(position, actor, event);
+        if self.is_waiting() {
+            self.visit.lane_work.waived_scan = None;
+        }
         if !self.is_waiting() && !self.awaits_rescan() {
             self.visit.lane_work.advised_lane = None;
         }
@@ -207,12 +210,12 @@ impl Inspection {
             Event::EvidenceRecorded {
                 pass,
                 evidence,
-                image,
+                fingerprints,
                 completes_pass,
                 ..
             } => {
                 self.append_evidence(position, pass, evidence);
-                self.live_passes.record(image);
+                self.live_passes.record(fingerprints);
                 self.pass_complete = completes_pass;
             }
             Event::Aborted { cause, .. } => {

@@ -86,11 +86,13 @@ pub enum NotMadeReason {
     DeclarationUnreadable,
     /// No document has a value to compare with.
     NotDeclared,
+    /// Two officers waived the scan.
+    Waived,
 }
 
 impl NotMadeReason {
     /// Every reason.
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 9] = [
         Self::NoRecord,
         Self::Unreadable,
         Self::DeviceFault,
@@ -99,6 +101,7 @@ impl NotMadeReason {
         Self::Outdated,
         Self::DeclarationUnreadable,
         Self::NotDeclared,
+        Self::Waived,
     ];
 
     /// Returns the name used in the API and metrics.
@@ -112,6 +115,7 @@ impl NotMadeReason {
             Self::Outdated => "outdated",
             Self::DeclarationUnreadable => "declaration_unreadable",
             Self::NotDeclared => "not_declared",
+            Self::Waived => "waived",
         }
     }
 
@@ -119,7 +123,7 @@ impl NotMadeReason {
     pub(crate) fn is_caused_by_lane(self) -> bool {
         !matches!(
             self,
-            Self::Inconclusive | Self::DeclarationUnreadable | Self::NotDeclared
+            Self::Inconclusive | Self::DeclarationUnreadable | Self::NotDeclared | Self::Waived
         )
     }
 
@@ -133,6 +137,7 @@ impl NotMadeReason {
             Self::Outdated => detail!("check-outdated"),
             Self::DeclarationUnreadable => detail!("check-declaration-unreadable"),
             Self::NotDeclared => detail!("check-not-declared"),
+            Self::Waived => detail!("check-waived"),
         }
     }
 }

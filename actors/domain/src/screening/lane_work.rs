@@ -3,12 +3,16 @@
 
 use std::sync::Arc;
 
-use crate::base::codec::canonical;
+use crate::base::codec::{Canonical, CodecError, Reader, canonical, put_tagged, take_tagged};
 use crate::base::id::{EntryNo, LaneId, Timestamp};
 use crate::screening::fusion::{Reason, applicable_requirements};
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::{Policy, Tier};
+use crate::screening::scan_waiver::WaivedScan;
 use crate::sensing::evidence::Modality;
+
+/// Marks the optional waiver. It precedes an `Option`, which starts with 0 or 1.
+const WAIVED_SCAN_TAG: u8 = 0x80;
 
 /// A visit's outstanding scanning work. Empty before cluster version 6.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -23,9 +27,28 @@ pub struct LaneWork {
     /// Set when a new scan record invalidates a pending ruling. Only another ruling can then release the container
     /// (invariant P15).
     pub(crate) needs_ruling: bool,
+    pub(crate) waived_scan: Option<Arc<WaivedScan>>,
 }
 
-canonical!(struct LaneWork { advised_lane, rescan_order, completion, needs_ruling });
+impl Canonical for LaneWork {
+    fn put(&self, out: &mut Vec<u8>) {
+        put_tagged(WAIVED_SCAN_TAG, &self.waived_scan, out);
+        self.advised_lane.put(out);
+        self.rescan_order.put(out);
+        self.completion.put(out);
+        self.needs_ruling.put(out);
+    }
+
+    fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
+        Ok(Self {
+            waived_scan: take_tagged(WAIVED_SCAN_TAG, "waived scan", from)?,
+            advised_lane: Canonical::take(from)?,
+            rescan_order: Canonical::take(from)?,
+            completion: Canonical::take(from)?,
+            needs_ruling: Canonical::take(from)?,
+        })
+    }
+}
 
 /// The result of scoring late evidence or a rescan. The original conclusion is unchanged, because an inspection is
 /// concluded at most once (invariant P2).

@@ -26,6 +26,7 @@ pub mod rescan;
 pub mod retention;
 pub mod rollout;
 pub mod ruling;
+pub mod scan_waiver;
 pub mod scans;
 pub mod schedule;
 pub mod search;

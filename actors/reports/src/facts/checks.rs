@@ -1,6 +1,6 @@
 //! The checks of a visit that were not made, as reports and metrics count them.
 
-use portcullis_domain::checks::CheckState;
+use portcullis_domain::checks::{CheckKind, CheckState, NotMadeReason};
 use portcullis_domain::id::{DeviceId, LaneId};
 use portcullis_domain::inspection::Inspection;
 
@@ -11,7 +11,7 @@ pub struct MissedCheck {
     pub lane: Option<LaneId>,
     /// The device that should have supplied the evidence.
     pub source: Option<DeviceId>,
-    /// The name of the check, such as `mass`.
+    /// The name of the check, such as `mass`. An image under a scan waiver counts separately, as `image_waived`.
     pub name: String,
 }
 
@@ -27,7 +27,10 @@ impl MissedCheck {
         Vec::from_iter(missed.map(|check| Self {
             lane: check.lane.or(pass_lane.filter(|_| check.source.is_some())),
             source: check.source,
-            name: check.kind.name().to_owned(),
+            name: match (check.kind, check.state) {
+                (CheckKind::Image, CheckState::NotMade(NotMadeReason::Waived)) => "image_waived".to_owned(),
+                (kind, _) => kind.name().to_owned(),
+            },
         }))
     }
 }

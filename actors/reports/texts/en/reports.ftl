@@ -760,6 +760,7 @@ report-released-unchecked = Released without it
 report-kpi-released-unchecked-definition = Those that were released, because the check was optional or officers decided so.
 report-keyword-identity = identity
 report-keyword-image = image
+report-keyword-image-waived = image waived
 report-keyword-full-or-empty = full or empty
 report-keyword-mass = mass
 report-keyword-goods = goods

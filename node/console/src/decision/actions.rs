@@ -233,8 +233,9 @@ pub(super) fn available_actions(
     let is_examination_due = examination_due(selection);
     let before_lane = matches!(stage, Profiled | Queued);
     let can_hold = matches!(stage, UnderReview | Released | Observed);
-    let unscanned =
-        case.conclusion.is_none() && matches!(case.channel(), pb::Channel::Release | pb::Channel::DocumentCheck);
+    let is_scan_waived = case.checks.iter().any(|check| check.reason == "waived");
+    let unscanned = case.conclusion.is_none()
+        && (is_scan_waived || matches!(case.channel(), pb::Channel::Release | pb::Channel::DocumentCheck));
     // The ground "everything" means that the policy scans every container. Such a scan cannot be waived.
     let scan_waivable = selection.selection.as_ref().is_some_and(|item| {
         item.outstanding().any(|item| item == pb::Channel::Scan)

@@ -14,7 +14,8 @@ use tonic::Status;
 use super::{HOLDS_PATH, WATCHLISTS_PATH, client};
 use crate::api_client::ApiClient;
 use crate::controls::{
-    FormDraft, bill_link, bill_page_url, case_link, reason_form, reason_form_with_buttons, redirect_with_outcome,
+    FormDraft, SCAN_WAIVERS_PATH, bill_link, bill_page_url, case_link, reason_form, reason_form_with_buttons,
+    redirect_with_outcome,
 };
 use crate::formatting::{agency_label, format_duration, person_name};
 use crate::frame::{Frame, refusal_page};
@@ -24,6 +25,7 @@ use crate::language::say;
 pub(super) const LIFT: &str = "lift_hold";
 pub(super) const DISMISS: &str = "dismiss_hit";
 const WAIVE: &str = "waive";
+const WAIVE_SCANS: &str = "waive_scans";
 const REVERSE: &str = "reverse_seizure";
 
 const GET_BILL_METHOD: &str = "VisitService/GetBill";
@@ -170,6 +172,7 @@ fn describe(request: &pb::PendingApproval) -> (String, &'static str) {
         LIFT => (say!("approvals-lift"), "TargetingService/LiftHold"),
         DISMISS => (say!("approvals-dismiss"), "WatchlistService/DismissHit"),
         WAIVE => (say!("approvals-waive"), "TargetingService/WaiveSelection"),
+        WAIVE_SCANS => (say!("waivers-new"), "TargetingService/ConfirmScanWaiver"),
         REVERSE => (say!("approvals-reverse"), "ExaminationService/ReverseSeizure"),
         other => (other.to_owned(), ""),
     }
@@ -180,7 +183,7 @@ fn entry(frame: &Frame, request: &pb::PendingApproval) -> Markup {
     html! {
         li {
             header {
-                h3 { (target_link(frame, &request.equipment_id, request.inspection, &request.bill)) }
+                @if request.action != WAIVE_SCANS { h3 { (target_link(frame, &request.equipment_id, request.inspection, &request.bill)) } }
                 b.tag.warn { (label) }
                 @if request.action == LIFT { span.tag { (agency_label(request.agency())) } }
                 span.m { (say!("approvals-expires", time = format_duration(request.expires_at_ms.saturating_sub(frame.now())))) }
@@ -190,6 +193,8 @@ fn entry(frame: &Frame, request: &pb::PendingApproval) -> Markup {
                 // Link to the case, because the second officer must compare the declared name with the name on the
                 // watch list before approving.
                 p { a.btn href=(format!("/case/{}#hits", request.inspection.unwrap_or(0))) { (say!("approvals-review-hit")) } }
+            } @else if request.action == WAIVE_SCANS {
+                p { a.btn href=(format!("{SCAN_WAIVERS_PATH}#waiver-{}", request.entry)) { (say!("waivers-review")) } }
             } @else if frame.may_call(method) && frame.has_agency_role(request.agency()) {
                 (response_form(frame, request, &[], Some(say!("approvals-approve"))))
             }

@@ -233,6 +233,7 @@ substance-nitroglycerin = Nitroglycerin
 substance-ammonium-nitrate = Ammoniumnitrat
 substance-potassium-chlorate = Kaliumchlorat
 control-not-scanned = Eine Durchleuchtung war nicht erforderlich
+control-scan-waived = Zwei Personen haben auf die Durchleuchtung verzichtet
 control-ground = { $kind ->
     [rule] Risikoregel
     [rule_unknown] fehlende Angaben für eine Risikoregel
@@ -757,7 +758,7 @@ scan-vendor-failed = Ausgefallene Herstellerprüfungen
 scan-does-not-count = Zählt nicht
 scan-flaw-detached = Er wurde einem anderen Container zugeordnet.
 scan-flaw-trial = Er stammt von einer Spur im Probebetrieb.
-scan-flaw-copy = Sein Bild ist die Kopie eines früheren.
+scan-flaw-copy = Sein Bild oder Portaldatensatz ist die Kopie eines früheren.
 scan-flaw-unreadable = Er hat kein lesbares Bild und keine lesbare Portalmessung, oder eine Ansicht fehlt.
 scan-flaw-too_old = Er wurde vor diesem Aufenthalt aufgenommen.
 scan-flaw-future = Seine Aufnahmezeit liegt in der Zukunft; prüfen Sie die Uhr des Scanners.

@@ -179,6 +179,7 @@ indicator-weight = +{ $points } Punkte. Quelle: { $source }.
 indicators-assumed = Diese Indikatoren bestimmen nur die Rangfolge für einen Scan. Ihre Gewichte sind Annahmen und nicht an Kontrollergebnissen trainiert.
 ground-tie = Unter Containern mit gleichem Risiko ausgelost, um das Scan-Budget auszuschöpfen.
 ground-risk = Wegen des Risikos der Anmeldung ausgewählt.
+ground-order = Steht auf einer Liste von Scan-Anordnungen.
 ground-referral = Kontrolle wurde angeordnet.
 rules-tab = Regeln
 rules-current = Geltende Regeln
@@ -597,3 +598,36 @@ collector-unchecked = Keine Identitätsprüfung gemeldet.
 collector-listed = Auf einer Beobachtungsliste: { $lists }.
 collector-unscreened = Nicht mit allen Beobachtungslisten abgeglichen.
 collector-reported = Gemeldet: { $roles }.
+
+waivers-tab = Verzicht auf Durchleuchtung
+waivers-link = Scanner ausgefallen? Auf Durchleuchtung verzichten
+waivers-means = Ein Verzicht durch zwei Personen gibt die Container frei, die nur auf ihre Durchleuchtung warten, auch wenn sie noch auf See sind. Sie umgehen die Spur samt Strahlungsportal, sofern dieses nicht als passiver Sensor gilt. Sperren, Treffer, Alarme und Verdachtsfälle bleiben. Nach seinem Ende gelten die Freigaben weiter, sofern sie niemand widerruft.
+waivers-none = Es gilt kein Verzicht.
+waivers-new = Auf Durchleuchtung verzichten
+waivers-terminal = Terminal
+waivers-scope = Gilt für
+waivers-scope-list = Die unten genannten Container
+waivers-scope-terminal = Alle Container des Terminals
+waivers-containers = Containernummern (höchstens 1.000)
+waivers-hours = Stunden ab der Zustimmung (1 bis 72)
+waivers-propose = Verzicht beantragen
+waivers-one-scope = Nennen Sie Containernummern, oder wählen Sie alle Container und lassen Sie die Liste leer.
+waivers-of-terminal = Verzicht für alle Container in { $terminal }, { $hours } h
+waivers-of-list = Verzicht für { $count } Container in { $terminal }, { $hours } h
+waivers-state = { $state ->
+    [proposed] Zweite Unterschrift nötig bis
+    [active] Gilt bis
+   *[ended] Beendet
+}
+waivers-confirmed = { $who } hat zugestimmt. Mit Verzicht noch im Hafen: { $count }.
+waivers-end = Jetzt beenden
+waivers-revoke = { $state ->
+    [active] Beenden und Freigaben widerrufen
+   *[ended] Freigaben widerrufen
+}
+waivers-done-ended = Der Verzicht ist beendet.
+waivers-review = Verzicht prüfen
+waivers-record = Verzicht auf Durchleuchtung durch { $first } und { $second }
+alarms-together = { $count } Alarme dieser Art gemeinsam quittieren: { $example }
+alarms-together-submit = Markierte Alarme quittieren
+alarms-together-partly = { $count } quittiert, { $refused } abgelehnt

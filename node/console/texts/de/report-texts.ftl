@@ -759,6 +759,7 @@ detail-report-released-unchecked = Ohne sie freigegeben
 detail-report-kpi-released-unchecked-definition = Davon freigegeben, weil die Prüfung optional war oder so entschieden wurde.
 detail-report-keyword-identity = Identität
 detail-report-keyword-image = Bild
+detail-report-keyword-image-waived = Bild (Verzicht)
 detail-report-keyword-full-or-empty = Voll oder leer
 detail-report-keyword-mass = Masse
 detail-report-keyword-goods = Waren

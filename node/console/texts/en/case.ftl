@@ -227,6 +227,7 @@ control-read-unreadable = An image analyst could not read its scan
 headline-found = Found: { $finds }.
 step-left-unreleased = find out where the container is, and answer its alarm.
 control-not-scanned = No scan was required
+control-scan-waived = Two officers waived its scan
 control-ground = { $kind ->
     [rule] targeting rule
     [rule_unknown] data missing for a targeting rule
@@ -581,7 +582,7 @@ scan-vendor-failed = Failed vendor checks
 scan-does-not-count = Does not count
 scan-flaw-detached = It was assigned to another container.
 scan-flaw-trial = It was made on a trial lane.
-scan-flaw-copy = Its image is a copy of an earlier one.
+scan-flaw-copy = Its image or portal record is a copy of an earlier one.
 scan-flaw-unreadable = It has no readable image or portal record, or lacks a view.
 scan-flaw-too_old = It was captured before this visit.
 scan-flaw-future = Its capture time is in the future; check the scanner's clock.

@@ -179,6 +179,7 @@ indicator-weight = +{ $points } points. Source: { $source }.
 indicators-assumed = These indicators only rank containers for a scan. Their weights are assumptions: no examination results have trained them.
 ground-tie = Drawn among containers of equal risk, to fill the scan budget.
 ground-risk = Selected for the risk of its declaration.
+ground-order = On a list of scan orders.
 ground-referral = Referred by an officer.
 rules-tab = Rules
 rules-current = Current rules
@@ -573,7 +574,7 @@ visit-done-closed = The visit is closed. This is not a release.
 visit-closed = Closed
 visit-closed-later = The container arrived again; its departure was never reported.
 visit-closed-unannounced = Only a scan had opened it, and the container left or no document came.
-visit-closed-left-early = It had already left, and officers settled that exit. No further exit is covered.
+visit-closed-left-early = It had already left, and that exit is settled. No further exit is covered.
 visit-closed-identified = Its scan now belongs to another container.
 visit-closed-by-officer = By an officer.
 permit = Permit to move
@@ -597,3 +598,36 @@ collector-unchecked = No identity check reported.
 collector-listed = On a watch list: { $lists }.
 collector-unscreened = Not checked against every watch list.
 collector-reported = Reported: { $roles }.
+
+waivers-tab = Scan waivers
+waivers-link = Scanner down? Waive scans
+waivers-means = A waiver by two officers releases the containers that wait only for their scan, even if they are still at sea. They skip the lane, and also its radiation portal unless the policy makes that passive. Holds, hits, alarms and suspicions stay. When it ends, its releases stand unless an officer revokes them.
+waivers-none = No scans are waived.
+waivers-new = Waive scans
+waivers-terminal = Terminal
+waivers-scope = Applies to
+waivers-scope-list = The containers listed below
+waivers-scope-terminal = All containers of the terminal
+waivers-containers = Container numbers (at most 1,000)
+waivers-hours = Hours from the approval (1 to 72)
+waivers-propose = Request the waiver
+waivers-one-scope = Either list container numbers, or choose all containers and leave the list empty.
+waivers-of-terminal = Scan waiver for all containers at { $terminal }, { $hours } h
+waivers-of-list = Scan waiver for a list of { $count } at { $terminal }, { $hours } h
+waivers-state = { $state ->
+    [proposed] Needs a second officer by
+    [active] Active until
+   *[ended] Ended
+}
+waivers-confirmed = Approved by { $who }. Waived and still in the port: { $count }.
+waivers-end = End now
+waivers-revoke = { $state ->
+    [active] End and revoke releases
+   *[ended] Revoke releases
+}
+waivers-done-ended = The waiver has ended.
+waivers-review = Review the waiver
+waivers-record = Scan waived by { $first } and { $second }
+alarms-together = Acknowledge { $count } alarms of this kind together: { $example }
+alarms-together-submit = Acknowledge the ticked alarms
+alarms-together-partly = { $count } acknowledged, { $refused } refused

@@ -94,6 +94,8 @@ const NAME_READERS: &[Role] = &[Officer, SeniorOfficer, Analyst, Auditor, Privac
 /// Roles that announce containers and report their arrival and departure.
 const GATE_ROLES: &[Role] = &[System, Operator];
 const GATE_AND_CLERK_ROLES: &[Role] = &[System, Operator, Role::Clerk];
+const EXIT_REPORTERS: &[Role] = &[System, Operator, Role::Clerk, Role::Guard];
+const INSTRUCTION_READERS: &[Role] = &padded::<{ READERS.len() + 1 }>(READERS, Role::Guard);
 pub(crate) const CLERKS: &[Role] = &[Role::Clerk];
 /// Roles that move and cancel vessel calls (a ship's visits to the port).
 const VESSEL_PLANNERS: &[Role] = &[System, Operator, Officer, SeniorOfficer];
@@ -109,13 +111,13 @@ const MODEL_TRAINERS: &[Role] = &[Analyst, Administrator];
 macro_rules! with_worker {
     ($roles:expr) => {{
         const OTHERS: &[Role] = $roles;
-        const ALL: [Role; OTHERS.len() + 1] = pad_with_worker(OTHERS);
+        const ALL: [Role; OTHERS.len() + 1] = padded(OTHERS, Role::Worker);
         Callers::Roles(&ALL)
     }};
 }
 
-const fn pad_with_worker<const N: usize>(roles: &[Role]) -> [Role; N] {
-    let (mut all, mut index) = ([Role::Worker; N], 0);
+const fn padded<const N: usize>(roles: &[Role], padding: Role) -> [Role; N] {
+    let (mut all, mut index) = ([padding; N], 0);
     while index < roles.len() {
         all[index] = roles[index];
         index += 1;
@@ -150,6 +152,7 @@ pub const METHODS: &[(&str, Callers)] = &[
     ("CaseworkService/ListOfficers", Callers::Roles(&[SeniorOfficer])),
     ("CaseworkService/ReassignInspection", Callers::Roles(&[SeniorOfficer])),
     ("CaseworkService/RetractNote", Callers::Roles(OFFICER_ROLES)),
+    ("CaseworkService/SetOfficeName", Callers::Roles(&[Administrator])),
     (
         "CaseworkService/SetSafetyInstruction",
         Callers::Roles(&[SeniorOfficer, Administrator]),
@@ -250,6 +253,9 @@ pub const METHODS: &[(&str, Callers)] = &[
     ("LoginService/FinishLogin", Callers::Anybody),
     ("LoginService/GetLogin", Callers::Anybody),
     ("LoginService/ListSessions", Callers::Everybody),
+    ("MailService/GetMail", Callers::Roles(&[Administrator])),
+    ("MailService/SetMail", Callers::Roles(&[Administrator])),
+    ("MailService/TestMail", Callers::Roles(&[Administrator])),
     (
         "PilotService/GetPilotProgress",
         Callers::Roles(&[Officer, SeniorOfficer, Analyst, Auditor, Administrator]),
@@ -396,18 +402,32 @@ pub const METHODS: &[(&str, Callers)] = &[
     ("SharingService/RevokeShare", Callers::Roles(TARGETING_ROLES)),
     ("SharingService/RotateShare", Callers::Roles(TARGETING_ROLES)),
     ("TargetingService/AddRule", Callers::Roles(TARGETING_ROLES)),
+    ("TargetingService/ConfirmScanWaiver", Callers::Roles(OFFICER_ROLES)),
+    ("TargetingService/EndScanWaiver", Callers::Roles(OFFICER_ROLES)),
     ("TargetingService/GetSelection", Callers::Roles(CUSTOMS_ROLES)),
     ("TargetingService/GetSelectionStatus", Callers::Roles(CUSTOMS_ROLES)),
     ("TargetingService/LiftHold", Callers::Roles(HOLD_MANAGERS)),
     ("TargetingService/ListApprovals", Callers::Roles(HOLD_READERS)),
     ("TargetingService/ListHolds", Callers::Roles(HOLD_READERS)),
     ("TargetingService/ListRules", Callers::Roles(CUSTOMS_ROLES)),
+    ("TargetingService/ListScanWaivers", Callers::Roles(CUSTOMS_ROLES)),
     ("TargetingService/PlaceHold", Callers::Roles(HOLD_MANAGERS)),
+    ("TargetingService/ProposeScanWaiver", Callers::Roles(OFFICER_ROLES)),
     ("TargetingService/RejectApproval", Callers::Roles(HOLD_MANAGERS)),
     ("TargetingService/RetireRule", Callers::Roles(TARGETING_ROLES)),
     ("TargetingService/TestRule", Callers::Roles(CUSTOMS_ROLES)),
     ("TargetingService/WaiveSelection", Callers::Roles(OFFICER_ROLES)),
     ("TargetingService/WithdrawCause", Callers::Roles(OFFICER_ROLES)),
+    ("TerminalService/AnnounceContainer", Callers::Roles(GATE_ROLES)),
+    ("TerminalService/GetInstruction", Callers::Roles(INSTRUCTION_READERS)),
+    ("TerminalService/ReportArrival", Callers::Roles(GATE_ROLES)),
+    ("TerminalService/ReportExit", Callers::Roles(EXIT_REPORTERS)),
+    ("TerminalService/SendDocument", Callers::Roles(GATE_AND_CLERK_ROLES)),
+    ("TerminalService/WatchInstructions", Callers::Roles(READERS)),
+    (
+        "UploadService/OrderScans",
+        Callers::Roles(&[Officer, SeniorOfficer, Analyst, Role::Clerk]),
+    ),
     ("UploadService/PreviewDocument", Callers::Roles(CLERKS)),
     ("UploadService/PreviewGateOuts", Callers::Roles(CLERKS)),
     ("UploadService/RememberColumns", Callers::Roles(CLERKS)),
@@ -560,10 +580,10 @@ pub fn callers_for_command(body: &ExternalBody) -> Callers {
         ExternalBody::Adjudicate { .. } | ExternalBody::Decide { .. } => "InspectionService/Adjudicate",
         ExternalBody::Reserve { .. } => "InspectionService/ReserveInspection",
         ExternalBody::ReportDeparture { .. } => "InspectionService/ReportDeparture",
-        ExternalBody::RecordExit { .. } => "InspectionService/RecordExit",
+        ExternalBody::RecordExit { .. } => "TerminalService/ReportExit",
         ExternalBody::Visit(command) => match command {
             VisitCommand::RecordArrival { .. } => "VisitService/RecordArrival",
-            VisitCommand::RecordExit { .. } => "InspectionService/RecordExit",
+            VisitCommand::RecordExit { .. } => "TerminalService/ReportExit",
             VisitCommand::PermitMove { .. } => "VisitService/PermitMove",
             VisitCommand::CancelPermit { .. } => "VisitService/CancelPermit",
             VisitCommand::Close { .. } => "VisitService/CloseVisit",
@@ -648,6 +668,7 @@ pub fn callers_for_command(body: &ExternalBody) -> Callers {
         ExternalBody::AuthorizeRemoval { .. } => "InspectionService/AuthorizeRemoval",
         ExternalBody::SetCopies { .. } => "ReadingService/SetReadingCopies",
         ExternalBody::RetireLogKey { .. } => "LogService/RotateLogKey",
+        ExternalBody::ConfigureMail { .. } => "MailService/SetMail",
         ExternalBody::MarkDrill { .. } => "DrillService/MarkDrill",
         ExternalBody::Job(change) => match change {
             JobChange::Request(spec) if spec.kind() == JobKind::Training => "JobService/RequestTraining",
@@ -666,6 +687,8 @@ pub fn callers_for_command(body: &ExternalBody) -> Callers {
             TargetingCommand::ImportList(_) => "WatchlistService/ImportWatchlist",
             TargetingCommand::RemoveList { .. } => "WatchlistService/RemoveWatchlist",
             TargetingCommand::PlaceHold { .. } => return Callers::Roles(agency_roles(Agency::Customs)),
+            TargetingCommand::OrderScans { .. } => "UploadService/OrderScans",
+            TargetingCommand::ChangeScanWaiver { .. } => return Callers::Roles(OFFICER_ROLES),
             TargetingCommand::Refer { .. } => "ExaminationService/ReferInspection",
             TargetingCommand::Approve { action, .. } => match action {
                 Action::Waive { .. } => "TargetingService/WaiveSelection",
@@ -693,6 +716,7 @@ pub fn callers_for_command(body: &ExternalBody) -> Callers {
                 ChangeKind::AddPartner(_) => "SharingService/AddPartner",
                 ChangeKind::RemovePartner => "SharingService/RemovePartner",
             },
+            TargetingCommand::SetOfficeName(_) => "CaseworkService/SetOfficeName",
             TargetingCommand::SetSafetyInstruction(_) => "CaseworkService/SetSafetyInstruction",
         },
     };

@@ -2,7 +2,9 @@
 
 use portcullis_domain::alarm::{Alarm, AlarmKey};
 use portcullis_domain::command::ExternalBody;
+use portcullis_domain::detail;
 use portcullis_domain::event::{Event, Leaf};
+use portcullis_domain::outcome::{Refusal, RefusalReason};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::alarm_service_server::AlarmService;
 use portcullis_wire::alarm::{decode_acknowledge_alarm, decode_shelve_alarm, encode_alarm};
@@ -61,8 +63,19 @@ impl AlarmService for GrpcServices {
         request: Request<pb::AcknowledgeAlarmRequest>,
     ) -> Result<Response<pb::AcknowledgeAlarmResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
+        let seen_entry = request.get_ref().seen_entry;
         let mut command = decode_acknowledge_alarm(request.into_inner())
             .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
+        if let (Some(seen), ExternalBody::AcknowledgeAlarm { alarm, .. }) = (seen_entry, &command.body) {
+            let current = self
+                .core
+                .consensus
+                .with_ledger(|ledger| Some(ledger.alarms().get(alarm)?.entry.0));
+            if current > Some(seen) {
+                let refusal = Refusal::typed(RefusalReason::WrongStage, "seen_entry", detail!("alarm-renewed", alarm));
+                return Err(portcullis_wire::status::refused(&refusal));
+            }
+        }
         if let Some(node_principal) = rpc.caller.node_principal("root") {
             let needs_uninvolved_person = match &command.body {
                 ExternalBody::AcknowledgeAlarm { alarm, .. } => self

@@ -9,6 +9,7 @@ use portcullis_domain::id::InspectionNo;
 use portcullis_domain::inspection::{Inspection, Ruling, Stage};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::outcome::{Answer, RefusalReason};
+use portcullis_domain::scan_waiver::WaiverChange;
 use portcullis_domain::selection::{Ground, Selection};
 use portcullis_domain::targeting::Action;
 use portcullis_domain::visit::{Agency, Cause};
@@ -120,6 +121,27 @@ impl Core {
             applied: Some(encode_applied(&applied)),
             awaits_officer: applied.answer == Answer::AwaitsOfficer,
         })
+    }
+
+    pub(super) async fn change_scan_waiver(
+        &self,
+        rpc: &RpcContext,
+        context: Option<pb::RequestContext>,
+        change: WaiverChange,
+        mut reason: String,
+    ) -> Result<pb::Applied, Status> {
+        let context = decode_context(context).map_err(invalid)?;
+        let listed = self
+            .consensus
+            .with_ledger(|ledger| ledger.waiver_terms(&change)?.containers.clone());
+        for container in listed.unwrap_or_default() {
+            reason = self
+                .personal
+                .redact_for_inspection(InspectionRef::Container(&container), &reason)
+                .await?;
+        }
+        let body = ExternalBody::Targeting(TargetingCommand::ChangeScanWaiver { change, reason });
+        Ok(encode_applied(&self.write(context.command(body), rpc).await?))
     }
 
     pub(super) async fn selection_status(

@@ -1,8 +1,11 @@
 //! The targeting service: rules, holds and approvals that determine which containers are checked. Reads that expose
 //! notes or the reasons for a selection are recorded in the access log before the response is sent.
 
+use portcullis_domain::id::EntryNo;
+use portcullis_domain::scan_waiver::WaiverChange;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::targeting_service_server::TargetingService;
+use portcullis_wire::scan_waiver::{decode_terms, encode_waivers};
 use portcullis_wire::{InvalidField, status};
 use tonic::{Request, Response, Status};
 
@@ -93,6 +96,60 @@ impl TargetingService for GrpcServices {
             )
             .await?;
         Ok(Response::new(response))
+    }
+
+    async fn propose_scan_waiver(
+        &self,
+        request: Request<pb::ProposeScanWaiverRequest>,
+    ) -> Result<Response<pb::ProposeScanWaiverResponse>, Status> {
+        let (rpc, request) = (RpcContext::from_request(&self.core, &request), request.into_inner());
+        let change = WaiverChange::Propose(decode_terms(request.terms).map_err(invalid)?);
+        let applied = self
+            .core
+            .change_scan_waiver(&rpc, request.context, change, request.reason)
+            .await?;
+        Ok(Response::new(pb::ProposeScanWaiverResponse { applied: Some(applied) }))
+    }
+
+    async fn confirm_scan_waiver(
+        &self,
+        request: Request<pb::ConfirmScanWaiverRequest>,
+    ) -> Result<Response<pb::ConfirmScanWaiverResponse>, Status> {
+        let (rpc, request) = (RpcContext::from_request(&self.core, &request), request.into_inner());
+        let change = WaiverChange::Confirm(EntryNo(request.waiver));
+        let applied = self
+            .core
+            .change_scan_waiver(&rpc, request.context, change, request.reason)
+            .await?;
+        Ok(Response::new(pb::ConfirmScanWaiverResponse { applied: Some(applied) }))
+    }
+
+    async fn end_scan_waiver(
+        &self,
+        request: Request<pb::EndScanWaiverRequest>,
+    ) -> Result<Response<pb::EndScanWaiverResponse>, Status> {
+        let (rpc, request) = (RpcContext::from_request(&self.core, &request), request.into_inner());
+        let change = match request.revoke_releases {
+            true => WaiverChange::Revoke(EntryNo(request.waiver)),
+            false => WaiverChange::End(EntryNo(request.waiver)),
+        };
+        let applied = self
+            .core
+            .change_scan_waiver(&rpc, request.context, change, request.reason)
+            .await?;
+        Ok(Response::new(pb::EndScanWaiverResponse { applied: Some(applied) }))
+    }
+
+    async fn list_scan_waivers(
+        &self,
+        request: Request<pb::ListScanWaiversRequest>,
+    ) -> Result<Response<pb::ListScanWaiversResponse>, Status> {
+        let rpc = RpcContext::from_request(&self.core, &request);
+        let read = self.core.read_ledger(request.get_ref().consistency, &rpc).await?;
+        Ok(Response::new(pb::ListScanWaiversResponse {
+            waivers: encode_waivers(&read.view.ledger, self.core.now(&read.view.ledger)),
+            read_point: Some(read.read_point),
+        }))
     }
 
     async fn waive_selection(

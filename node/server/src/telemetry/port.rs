@@ -291,7 +291,11 @@ impl Counters {
             } => {
                 self.update_visit(*inspection, |visit| visit.enter_stage(Stage::Announced, leaf.at));
             }
-            Event::CauseRemoved {
+            Event::ScanWaived { inspection, .. } => {
+                self.update_visit(*inspection, |visit| visit.enter_stage(Stage::Released, leaf.at));
+            }
+            Event::ScanWaiverRevoked { inspection, stage, .. }
+            | Event::CauseRemoved {
                 inspection,
                 stage: Some(stage),
                 ..

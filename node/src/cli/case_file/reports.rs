@@ -53,6 +53,10 @@ pub(super) fn event_subject(event: &v1::Event) -> Option<String> {
         }
         Details::WithdrawalRequested(details) => words::stop_cause(details.cause.as_ref()),
         Details::CauseWithdrawn(details) => words::stop_cause(details.cause.as_ref()),
+        Details::ScanWaived(details) => format!(
+            "{} and {}: {}",
+            details.proposed_by, details.confirmed_by, details.reason
+        ),
         Details::CauseRemoved(details) => words::stop_cause(details.cause.as_ref()),
         _ => return None,
     })

@@ -256,6 +256,11 @@ fn lost_holds(restored: &Ledger, newer: &Ledger) -> Vec<Lost> {
 /// deliveries.
 fn describe_critical_event(event: &Event) -> Option<String> {
     Some(match event {
+        Event::ScansOrdered { containers } => format!(
+            "scan orders for {} containers, starting with {}",
+            containers.len(),
+            containers.first()?
+        ),
         Event::HoldPlaced { equipment, .. } => format!("hold on {equipment}"),
         Event::RescanOrdered { equipment, reason, .. } => format!("rescan of {equipment}: {reason}"),
         Event::Selected { equipment, reason, .. } if !reason.is_empty() => format!("referral of {equipment}: {reason}"),
@@ -263,6 +268,7 @@ fn describe_critical_event(event: &Event) -> Option<String> {
             "verdict on the image of {equipment}: {}",
             reading.report.verdict.as_str()
         ),
+        Event::ScanWaiverRevoked { equipment, .. } => format!("revoked scan waiver of {equipment}"),
         Event::StopPlaced { key, .. } => key.to_string(),
         Event::Adjudicated { equipment, ruling, .. } | Event::Ruled { equipment, ruling, .. }
             if *ruling != Ruling::Release =>
@@ -287,6 +293,7 @@ fn describe_critical_event(event: &Event) -> Option<String> {
         Event::PolicyActivated { policy } => format!("policy {policy} activated"),
         Event::PolicyAdopted { reason, .. } => format!("policy activated: {reason}"),
         Event::RoleRevoked { grant, .. } => format!("role {} of {} revoked", grant.role, grant.name),
+        Event::MailConfigured { .. } => "e-mail settings changed".to_owned(),
         Event::WebhookChanged { name, change } => match change {
             WebhookChange::Added { .. } => format!("webhook {name} added"),
             WebhookChange::Removed => format!("webhook {name} removed"),

@@ -80,6 +80,9 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             name: name.to_string(),
             reason: reason.clone(),
         }),
+        Event::ScansOrdered { containers } => Details::ScansOrdered(pb_event::ScansOrdered {
+            equipment_ids: containers.iter().map(ToString::to_string).collect(),
+        }),
         Event::HoldPlaced {
             inspection,
             equipment,
@@ -119,6 +122,33 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             reason: reason.clone(),
             stage: stage.map(|stage| stage.as_str().to_owned()),
         }),
+        Event::ScanWaiverChanged { change, reason } => {
+            Details::ScanWaiverChanged(crate::scan_waiver::encode_change(change, reason))
+        }
+        Event::ScanWaived {
+            inspection,
+            equipment,
+            waived,
+        } => Details::ScanWaived(pb_event::ScanWaived {
+            inspection: inspection.0,
+            equipment_id: equipment.to_string(),
+            waiver: waived.waiver.0,
+            proposed_by: waived.proposed_by.to_string(),
+            confirmed_by: waived.confirmed_by.to_string(),
+            reason: waived.reason.clone(),
+            sensors: waived.sensors.iter().map(ToString::to_string).collect(),
+        }),
+        Event::ScanWaiverRevoked {
+            inspection,
+            equipment,
+            waiver,
+            stage,
+        } => Details::ScanWaiverRevoked(pb_event::ScanWaiverRevoked {
+            inspection: inspection.0,
+            equipment_id: equipment.to_string(),
+            waiver: waiver.0,
+            stage: stage.as_str().to_owned(),
+        }),
         // The key from which containers are selected at random.
         Event::DrawKeySet { public, secret } => Details::DrawKeySet(pb_event::DrawKeySet {
             public_key: public.to_vec().into(),
@@ -157,6 +187,7 @@ fn encode_ground(ground: &Ground) -> pb_event::Ground {
         Ground::Risk(_) => "risk",
         Ground::Budget => "budget",
         Ground::Tie => "tie",
+        Ground::Order(_) => "order",
         Ground::Manifest => "manifest",
         Ground::Referral(_) => "referral",
         Ground::Carried(_) => "carried",
@@ -176,6 +207,7 @@ fn encode_ground(ground: &Ground) -> pb_event::Ground {
             encoded.set_channel(encode_channel(*channel));
         }
         Ground::NotChecked(partner) => encoded.list = Some(partner.to_string()),
+        Ground::Order(entry) => encoded.order_entry = Some(entry.0),
         Ground::Carried(inspection) => encoded.carried_from = Some(inspection.0),
         Ground::Everything | Ground::Unscreened | Ground::Hold | Ground::Budget | Ground::Tie | Ground::Manifest => {}
     }

@@ -124,6 +124,7 @@ fn encode_circumstance(circumstance: Circumstance) -> pb::headline::Control {
         // The reason for stopping the container no longer applies, but the case still needs a decision.
         Circumstance::Ended => Proto::Ended,
         Circumstance::NotScanned => Proto::NotScanned,
+        Circumstance::ScanWaived => Proto::ScanWaived,
         Circumstance::LeftUnreleased => Proto::LeftUnreleased,
         Circumstance::SeizureReversed => Proto::SeizureReversed,
         Circumstance::Unannounced => Proto::Unannounced,

@@ -9,6 +9,7 @@ use portcullis_domain::examination::{Examination, ExaminationRecord, Find, Metho
 use portcullis_domain::id::{Digest, EntryNo, InspectionNo, RuleNo, Timestamp};
 use portcullis_domain::inspection::{Inspection, Ruling, Stage};
 use portcullis_domain::policy::Policy;
+use portcullis_domain::scan_waiver::{WaivedScan, WaiverChange, WaiverTerms};
 use portcullis_domain::selection::{
     Channel, Controls, Ground, Hold, ListHit, Selection, SelectionPolicy, TraderHistory,
 };
@@ -161,6 +162,39 @@ pub(crate) fn targeting_events() -> Vec<Event> {
         },
         hold_placed(Some(inspection)),
         hold_placed(None),
+        Event::ScanWaiverChanged {
+            change: WaiverChange::Propose(WaiverTerms {
+                terminal: "T1".parse().unwrap(),
+                containers: Some(vec![equipment()]),
+                hours: 8,
+            }),
+            reason: reason(),
+        },
+        Event::ScanWaiverChanged {
+            change: WaiverChange::Confirm(EntryNo(7)),
+            reason: reason(),
+        },
+        Event::ScanWaived {
+            inspection,
+            equipment: equipment(),
+            waived: WaivedScan {
+                waiver: EntryNo(7),
+                proposed_by: "person/ana".parse().unwrap(),
+                confirmed_by: "person/ben".parse().unwrap(),
+                reason: reason(),
+                sensors: vec![Modality::Radiography],
+            }
+            .into(),
+        },
+        Event::ScanWaiverRevoked {
+            inspection,
+            equipment: equipment(),
+            waiver: EntryNo(7),
+            stage: Stage::Queued,
+        },
+        Event::ScansOrdered {
+            containers: vec![equipment()],
+        },
         Event::ApprovalRequested {
             inspection: Some(inspection),
             equipment: equipment(),

@@ -132,6 +132,19 @@ impl Ledger {
                 evidence,
                 ..
             } => self.check_completion(*inspection, (verdict, evidence), &leaf.event),
+            // The waiver itself is not in the excerpt, because it names other containers.
+            Event::ScanWaived { inspection, waived, .. } => {
+                let case = self.require_inspection(*inspection).map_err(describe_refusal)?;
+                match self.waivable_sensors(case).as_ref() == Some(&waived.sensors) {
+                    true => Ok(()),
+                    false => Err("it waives more than the container's scan".to_owned()),
+                }
+            }
+            Event::ScanWaiverRevoked { stage, .. }
+                if !matches!(stage, Stage::Profiled | Stage::Queued | Stage::UnderReview) =>
+            {
+                Err(format!("a revoked waiver cannot leave a container {stage}"))
+            }
             // Cancellations are not verified, because they depend on other containers.
             Event::ImageReviewSettled { review, .. } => {
                 let derived = self

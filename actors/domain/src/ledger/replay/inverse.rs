@@ -14,10 +14,10 @@ use crate::log::command::{
 use crate::log::event::{Actor, Event, Leaf};
 use crate::log::outcome::Answer;
 use crate::screening::image_review::{DutyEnd, Round};
+use crate::screening::live_pass::PassFingerprints;
 use crate::screening::selection::{Channel, Selection};
 use crate::screening::targeting::Action;
 use crate::screening::visit::{Closure, Collector};
-use crate::sensing::scan::Scan;
 
 type DecisionResult = Result<Decision, Refusal>;
 
@@ -115,9 +115,9 @@ impl Ledger {
                 inspection,
                 pass,
                 ref evidence,
-                image,
+                fingerprints,
                 completes_pass,
-            } => match self.called_up_record(inspection, pass, image) {
+            } => match self.called_up_record(inspection, pass, fingerprints) {
                 Some(scan) => ActorBody::live_pass(inspection, scan, evidence.clone()),
                 None => ActorBody::RecordEvidence {
                     inspection,
@@ -162,10 +162,10 @@ impl Ledger {
                 ..
             } if scan.origin.scanner().is_none() && *by != Actor::Cluster => {
                 let (pass, evidence) = (self.scan_pass_of(inspection), analysis.evidence.clone());
-                match scan.fingerprint.and(scan.origin.lane()) {
+                let fingerprints = PassFingerprints::of(scan);
+                match scan.origin.lane().filter(|_| !fingerprints.is_empty()) {
                     Some(lane) => {
-                        let proposed =
-                            Scan::of_live_pass(lane, (inspection, pass), scan.named.clone(), scan.fingerprint);
+                        let proposed = fingerprints.to_scan(lane, (inspection, pass), &scan.named);
                         ActorBody::live_pass(inspection, proposed, evidence)
                     }
                     None => ActorBody::RecordEvidence {
@@ -547,6 +547,14 @@ fn targeting_command(event: &Event) -> Option<TargetingCommand> {
         Event::RescanOrdered { inspection, reason, .. } => TargetingCommand::Refer {
             inspection: *inspection,
             channel: Channel::Scan,
+            reason: reason.clone(),
+        },
+        Event::ScansOrdered { containers } => TargetingCommand::OrderScans {
+            containers: containers.clone(),
+            confirmed: true,
+        },
+        Event::ScanWaiverChanged { change, reason } => TargetingCommand::ChangeScanWaiver {
+            change: change.clone(),
             reason: reason.clone(),
         },
         Event::RuleAdded { spec, .. } => TargetingCommand::AddRule(Arc::clone(spec)),

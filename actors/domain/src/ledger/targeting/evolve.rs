@@ -32,10 +32,19 @@ impl Ledger {
         match (&event, by) {
             (
                 Event::Selected {
-                    inspection, selection, ..
+                    inspection,
+                    equipment,
+                    selection,
+                    ..
                 },
                 _,
-            ) => self.count_selection(*inspection, selection, at),
+            ) => {
+                self.count_selection(*inspection, selection, at);
+                if selection.has_order() {
+                    self.end_waiting_order(equipment);
+                }
+            }
+            (Event::ScansOrdered { containers }, _) => self.store_orders(entry, containers),
             (Event::RuleAdded { rule, spec }, Some(by)) => {
                 let ended = targeting
                     .rules
@@ -100,6 +109,10 @@ impl Ledger {
                     Action::Waive { .. } | Action::DismissHit { .. } => {}
                 }
             }
+            (Event::ScanWaiverChanged { change, reason }, Some(by)) => {
+                self.evolve_scan_waiver(entry, by, change, reason)
+            }
+            (Event::ScanWaived { .. } | Event::ScanWaiverRevoked { .. }, _) => {}
             (&Event::DrawKeySet { public, secret }, _) => {
                 let replaced = targeting.draw_key.replace(DrawKey { public, secret, entry });
                 if replaced.is_some() {
@@ -112,6 +125,7 @@ impl Ledger {
                 Event::RuleAdded { .. }
                 | Event::ListImported { .. }
                 | Event::HoldPlaced { .. }
+                | Event::ScanWaiverChanged { .. }
                 | Event::ApprovalRequested { .. },
                 None,
             ) => {}

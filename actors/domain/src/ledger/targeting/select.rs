@@ -137,6 +137,9 @@ impl Ledger {
         let previous_grounds = draft.selection.grounds.clone();
         let inherits_controls = draft.added != Controls::default();
         self.add_mandatory_grounds(&mut draft, case, policy, inputs);
+        if let Some(entry) = self.due_order(case) {
+            draft.add(Ground::Order(entry), &Controls::for_channel(Channel::Scan));
+        }
         if let Some(selection_policy) = policy.selection.as_ref().filter(|_| awaits_selection) {
             self.add_risk_and_random_grounds(&mut draft, case, (policy, selection_policy), (inputs, verified_draw))?;
         }
@@ -199,7 +202,7 @@ impl Ledger {
         let (digest, policy) = self.require_policy()?;
         let mut draft = self.start_draft(case, digest, policy);
         let already_required = match channel {
-            Channel::Scan => draft.selection.controls.scan,
+            Channel::Scan => draft.selection.controls.scan && case.waived_scan().is_none(),
             _ => case.targeting.examination_due,
         };
         if already_required {
@@ -358,7 +361,7 @@ impl Ledger {
     }
 
     /// Whether a document finding forbids a release, or the manifest alone reaches an examination threshold.
-    fn is_held_by_documents(&self, case: &Inspection, policy: &Policy) -> bool {
+    pub(in crate::ledger) fn is_held_by_documents(&self, case: &Inspection, policy: &Policy) -> bool {
         let documents_only_policy = Policy {
             required: Vec::new(),
             ..policy.clone()

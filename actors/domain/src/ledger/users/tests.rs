@@ -91,6 +91,7 @@ impl Office {
             name: name(who),
             change,
             roles: Vec::from_iter(role),
+            terminal: None,
             session,
         };
         self.submit(by, ExternalBody::User(Box::new(command)))
@@ -545,4 +546,23 @@ fn older_cluster_versions_have_no_local_accounts() {
         office.invite("it", "x", Some(Viewer)),
         Err(RefusalReason::VersionNotActive)
     );
+}
+
+#[test]
+fn an_account_cannot_confirm_the_scan_waiver_of_the_person_who_reset_it() {
+    use crate::screening::scan_waiver::{WaiverChange, WaiverTerms};
+    let mut office = Office::new();
+    office.reset("ana", "ben");
+    let (id, terminal) = (crate::id::EntryNo(1), "T1".parse().unwrap());
+    let proposal = WaiverChange::Propose(WaiverTerms {
+        terminal,
+        containers: None,
+        hours: 1,
+    });
+    office
+        .ledger
+        .evolve_scan_waiver(id, "person/ana".parse().unwrap(), &proposal, "broken");
+    let (change, reason) = (WaiverChange::Confirm(id), reason());
+    let confirmation = ExternalBody::Targeting(TargetingCommand::ChangeScanWaiver { change, reason });
+    assert_eq!(office.submit("ben", confirmation), Err(RefusalReason::OwnRuling));
 }

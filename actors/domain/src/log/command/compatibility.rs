@@ -78,9 +78,24 @@ impl CommandBody {
         use {ActorBody as A, ClusterCommand as C, DocumentCommand as D, ExternalBody as E, VisitCommand as V};
         match self {
             Self::External(ExternalCommand {
-                body: E::Document(D::RememberColumns(_)),
+                body:
+                    E::Document(D::RememberColumns(_))
+                    | E::Targeting(TargetingCommand::ChangeScanWaiver { .. })
+                    | E::Targeting(TargetingCommand::OrderScans { .. }),
                 ..
             }) => Version::V7,
+            Self::External(ExternalCommand {
+                body: E::Targeting(super::TargetingCommand::SetOfficeName(_)),
+                ..
+            }) => Version::V7,
+            Self::External(ExternalCommand {
+                body: E::User(command), ..
+            }) if command.needs_version_7() => Version::V7,
+            Self::External(ExternalCommand {
+                body: E::ConfigureMail { .. },
+                ..
+            })
+            | Self::Cluster(C::RecordMailSent { .. }) => Version::V7,
             Self::Cluster(C::Select { inputs, .. }) if !inputs.indicators.is_empty() => Version::V7,
             Self::External(ExternalCommand {
                 body: E::Scan(ScanCommand::Install { .. } | ScanCommand::Receive { .. }),

@@ -133,12 +133,28 @@ pub enum TargetingCommand {
     SetSafetyInstruction(String),
     /// Changes a shared watch list or a sharing partner.
     Sharing(crate::screening::sharing::Change),
+    /// Proposes, confirms or ends a scan waiver. Needs cluster version 7.
+    ChangeScanWaiver {
+        /// The action.
+        change: crate::screening::scan_waiver::WaiverChange,
+        /// The stated reason.
+        reason: String,
+    },
     /// Rejects a request for four-eyes approval. Needs cluster version 5.
     Reject {
         /// The request.
         request: RequestKey,
         /// The stated reason.
         reason: String,
+    },
+    /// Sets the office's name. Needs cluster version 7.
+    SetOfficeName(String),
+    /// Orders scans of containers, announced or not. Needs cluster version 7.
+    OrderScans {
+        /// The containers.
+        containers: Vec<EquipmentId>,
+        /// Whether to include invalid numbers, and the next visit of containers that have left.
+        confirmed: bool,
     },
 }
 
@@ -159,6 +175,9 @@ canonical!(enum TargetingCommand {
     14 => RetractNote { inspection, note },
     15 => Reassign { inspection, to },
     20 => Reject { request, reason },
+    31 => SetOfficeName(name),
+    30 => OrderScans { containers, confirmed },
+    21 => ChangeScanWaiver { change, reason },
     48 => Sharing(change),
     16 => SetSafetyInstruction(text)
 });
@@ -186,9 +205,12 @@ impl TargetingCommand {
             | Self::RetractNote { .. }
             | Self::Reassign { .. }
             | Self::SetSafetyInstruction(_)
+            | Self::SetOfficeName(_)
             | Self::RemoveList { .. }
             | Self::Reject { .. }
+            | Self::ChangeScanWaiver { .. }
             | Self::Refer { .. }
+            | Self::OrderScans { .. }
             | Self::SetLegalHold { .. }
             | Self::SetPrivacyRetention { .. } => {}
         }

@@ -44,7 +44,7 @@ impl Event {
             Self::Moved {
                 amendment, released, ..
             } => amendment.terminal.as_ref().map(|_| *released),
-            Self::StopRemoved { released: true, .. } => Some(true),
+            Self::StopRemoved { released: true, .. } | Self::ScanWaived { .. } => Some(true),
             Self::NqrReported { status, .. } => status.stops_container().then_some(false),
             Self::ScanRecorded { result, .. } => result.revokes.then_some(false),
             Self::ScanDetached { revokes, .. } | Self::ImageReviewOpened { revokes, .. } => revokes.then_some(false),
@@ -76,7 +76,7 @@ impl Event {
             }
             Self::RescanOrdered { .. } | Self::ObservationEnded { .. } => Some(false),
             Self::EvidenceCompleted { released, .. } => released.then_some(true),
-            Self::ReleaseSuspended { .. } => Some(false),
+            Self::ReleaseSuspended { .. } | Self::ScanWaiverRevoked { .. } => Some(false),
             Self::ReleaseResumed { observed, .. } => (!observed).then_some(true),
             // No wildcard: a new event about containers does not compile until it is classified.
             Self::DocumentStored(_)
@@ -112,6 +112,7 @@ impl Event {
             | Self::RulingsDiffer { .. }
             | Self::RemovalAuthorized { .. }
             | Self::RuleAdded { .. }
+            | Self::ScansOrdered { .. }
             | Self::RuleRetired { .. }
             | Self::ListImported { .. }
             | Self::ListRemoved { .. }
@@ -119,6 +120,7 @@ impl Event {
             | Self::ApprovalRequested { .. }
             | Self::Approved { .. }
             | Self::DrawKeySet { .. }
+            | Self::ScanWaiverChanged { .. }
             | Self::ExaminationRecorded { .. }
             | Self::AirMeasured { .. }
             | Self::PhotoAdded { .. }

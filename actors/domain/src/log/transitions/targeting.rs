@@ -91,6 +91,14 @@ impl Inspection {
                     entry: position.entry,
                 }));
             }
+            (Event::ScanWaived { waived, .. }, _) => {
+                // Without a selection or conclusion, a later stop would have no deadline for its decision.
+                targeting.selected.get_or_insert((position.entry, position.at));
+                (self.stage, self.visit.lane_work.waived_scan) = (Stage::Released, Some(waived));
+            }
+            (Event::ScanWaiverRevoked { stage, .. }, _) => {
+                (self.stage, self.visit.lane_work.waived_scan) = (stage, None)
+            }
             (Event::PhotoAdded { photo, .. }, _) => targeting.photos.push(photo),
             _ => {}
         }

@@ -10,6 +10,7 @@ impl Inspection {
         let measured = self.evidence.iter().flat_map(|item| &item.evidence.findings);
         let mut findings = measured.map(|item| &item.finding).chain(&self.findings);
         !self.live_passes.is_recorded()
+            && self.waived_scan().is_none()
             && verdicts.all(|verdict| verdict.gaps.is_empty())
             && findings.all(|finding| finding.facts.is_none())
     }

@@ -84,7 +84,7 @@ impl<'a> Measurements<'a> {
             let evidence = &*case.evidence[position as usize].evidence;
             if evidence.modality.is_measured() && policy.is_none_or(|policy| policy.accepts_evidence(evidence)) {
                 let problem = scan
-                    .and_then(|scan| scan_problem(case, scan))
+                    .and_then(|scan| scan_problem(case, scan, evidence.modality))
                     .or_else(|| case.limitation_of(position));
                 let problem = problem.or_else(|| policy_problem(case, position, evidence.modality));
                 items.push(Measurement {
@@ -102,6 +102,7 @@ impl<'a> Measurements<'a> {
             )
         });
         let mut required = Vec::from_iter(case.required_gaps());
+        required.extend(case.waived_scan().iter().flat_map(|waived| &waived.sensors));
         if let Some(policy) = policy.map(|policy| case.policy_for(policy)) {
             required.extend(applicable_requirements(&policy, &case.manifest).map(|item| item.modality));
         }
@@ -161,7 +162,14 @@ impl<'a> Measurements<'a> {
             source,
             ..Check::not_applicable(CheckKind::of_sensor(sensor))
         };
+        let is_waived = self
+            .case
+            .waived_scan()
+            .is_some_and(|waived| waived.sensors.contains(&sensor));
         let (check, problem) = match self.best(sensor) {
+            best if is_waived && best.is_none_or(|best| best.problem.is_some_and(NotMadeReason::is_caused_by_lane)) => {
+                (check, Some(NotMadeReason::Waived))
+            }
             Some(best) => (best.cited_in(check), best.problem),
             None if !check.required && check.source.is_none() => return check,
             None => {
@@ -213,7 +221,7 @@ impl<'a> Measurements<'a> {
         if item.scan.is_some_and(is_dismissed) {
             return None;
         } else if item.evidence.modality == Modality::Radiography
-            && item.scan.is_some_and(|scan| scan.copy_of.is_some())
+            && item.scan.is_some_and(|scan| scan.is_copied(Modality::Radiography))
         {
             return Some(ScanFlaw::Copy.detail());
         }
@@ -429,13 +437,13 @@ fn trial_portal_gap(case: &Inspection) -> Option<&Gap> {
     gaps.find(|gap| gap.modality == Modality::Radiation && !is_measured)
 }
 
-fn scan_problem(case: &Inspection, scan: &RecordedScan) -> Option<NotMadeReason> {
-    let flaw = case.flaw_of(scan)?;
+fn scan_problem(case: &Inspection, scan: &RecordedScan, sensor: Modality) -> Option<NotMadeReason> {
+    let flaw = case.sensor_flaw(scan, sensor)?;
     // A later rescan order or a transfer to another terminal does not undo a check.
     let arose_later = flaw == ScanFlaw::BeforeReferral
         || (matches!(flaw, ScanFlaw::TooOld | ScanFlaw::OtherTerminal) && case.visit.transferred.is_some());
     Some(match flaw {
-        _ if arose_later && case.conclusion_uses_scan(scan) => return None,
+        _ if arose_later && case.conclusion_uses_scan(scan) && !scan.is_copied(sensor) => return None,
         ScanFlaw::TooOld | ScanFlaw::Future | ScanFlaw::BeforeReferral => NotMadeReason::Outdated,
         ScanFlaw::Unreadable | ScanFlaw::Damaged => NotMadeReason::Unreadable,
         _ => NotMadeReason::Ambiguous,

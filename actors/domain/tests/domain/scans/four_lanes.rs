@@ -12,6 +12,7 @@ mod several_passes;
 mod transports;
 mod trial;
 mod vehicles;
+mod waivers;
 
 use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};

@@ -1,0 +1,365 @@
+//! Decides scan waivers, and releases the containers that they cover. Each release is a follow-up event of the command
+//! that left the container waiting only for its scan.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use imbl::{OrdMap, OrdSet};
+
+use super::validation::{check_reason, refuse};
+use super::{Decision, Ledger};
+use crate::base::codec::canonical;
+use crate::base::id::{EntryNo, InspectionNo, Principal, TerminalId};
+use crate::base::refusal::{Refusal, RefusalReason};
+use crate::log::event::{Actor, Event};
+use crate::log::outcome::Answer;
+use crate::screening::checks::{Check, CheckKind, CheckState, Measurements, NotMadeReason};
+use crate::screening::fusion::FusionRule;
+use crate::screening::gate::Blocker;
+use crate::screening::inspection::{Inspection, Stage};
+use crate::screening::policy::{Policy, Tier};
+use crate::screening::ruling::PENDING_RULING_TTL_MS;
+use crate::screening::scan_waiver::{CONTAINERS_MAX, HOURS_MAX, ScanWaiver, WaivedScan, WaiverChange, WaiverTerms};
+use crate::screening::visit::Agency;
+use crate::sensing::evidence::Modality;
+
+/// The maximum number of proposed and active waivers.
+const WAIVERS_MAX: usize = 32;
+const HOUR_MS: u64 = 3_600_000;
+
+/// Empty before cluster version 7. Cloning is O(1).
+#[derive(Debug, Clone, PartialEq, Default)]
+pub(super) struct ScanWaivers {
+    by_id: OrdMap<EntryNo, Arc<ScanWaiver>>,
+    /// The inspections that may need a follow-up event. Empty between commands.
+    to_recheck: OrdSet<InspectionNo>,
+}
+
+canonical!(struct ScanWaivers { by_id } besides { to_recheck });
+
+impl ScanWaivers {
+    fn update(&mut self, id: EntryNo, change: impl FnOnce(&mut ScanWaiver)) {
+        if let Some(waiver) = self.by_id.get_mut(&id) {
+            change(Arc::make_mut(waiver));
+        }
+    }
+
+    fn update_all(&mut self, change: impl Fn(&mut ScanWaiver)) {
+        for id in Vec::from_iter(self.by_id.keys().copied()) {
+            self.update(id, &change);
+        }
+    }
+}
+
+impl Ledger {
+    /// Returns the waivers, oldest first. An ended one is retained at least until its containers have left.
+    pub fn scan_waivers(&self) -> impl Iterator<Item = (EntryNo, &ScanWaiver)> {
+        self.scan_waivers.by_id.iter().map(|(id, waiver)| (*id, &**waiver))
+    }
+
+    /// Counts the open visits whose scan each waiver has replaced.
+    pub fn waived_scan_counts(&self) -> BTreeMap<EntryNo, u32> {
+        let mut counts = BTreeMap::new();
+        for waived in self
+            .cases
+            .iter_from(InspectionNo(0))
+            .filter_map(|case| case.waived_scan())
+        {
+            *counts.entry(waived.waiver).or_default() += 1;
+        }
+        counts
+    }
+
+    /// Returns the terms of the waiver that `change` refers to, if it is known.
+    pub fn waiver_terms<'a>(&'a self, change: &'a WaiverChange) -> Option<&'a WaiverTerms> {
+        match change {
+            WaiverChange::Propose(terms) => Some(terms),
+            WaiverChange::Confirm(id) | WaiverChange::End(id) | WaiverChange::Revoke(id) => {
+                Some(&self.scan_waivers.by_id.get(id)?.terms)
+            }
+        }
+    }
+
+    pub(super) fn change_scan_waiver(
+        &self,
+        by: &Principal,
+        change: WaiverChange,
+        reason: String,
+    ) -> Result<Decision, Refusal> {
+        self.check_agency(by, Agency::Customs)?;
+        check_reason(&reason)?;
+        let find = |id: &EntryNo| match self.scan_waivers.by_id.get(id) {
+            Some(waiver) => Ok(waiver),
+            None => refuse(
+                RefusalReason::WrongStage,
+                "waiver",
+                detail!("scan-waiver-unknown", waiver = id.0),
+            ),
+        };
+        match &change {
+            WaiverChange::Propose(terms) => self.check_waiver_terms(terms)?,
+            WaiverChange::Confirm(id) => {
+                let waiver = find(id)?;
+                if waiver.has_ended(self.now) {
+                    return refuse(
+                        RefusalReason::WrongStage,
+                        "waiver",
+                        detail!("scan-waiver-ended", waiver = id.0),
+                    );
+                } else if waiver.proposed_by == *by {
+                    return refuse(
+                        RefusalReason::OwnRuling,
+                        "context.principal",
+                        detail!("scan-waiver-own"),
+                    );
+                }
+                self.check_two_people(&waiver.proposed_by, by)?;
+                if waiver.confirmed_by.is_some() {
+                    return Decision::no_change(Answer::Done);
+                }
+            }
+            WaiverChange::End(id) if find(id)?.has_ended(self.now) => return Decision::no_change(Answer::Done),
+            WaiverChange::Revoke(id) if find(id)?.revoked => return Decision::no_change(Answer::Done),
+            WaiverChange::End(_) | WaiverChange::Revoke(_) => {}
+        }
+        Decision::event(Event::ScanWaiverChanged { change, reason })
+    }
+
+    fn check_waiver_terms(&self, terms: &WaiverTerms) -> Result<(), Refusal> {
+        let invalid = |field, detail| refuse(RefusalReason::InvalidArgument, field, detail);
+        let terminal = &terms.terminal;
+        if !(1..=HOURS_MAX).contains(&terms.hours) {
+            return invalid("hours", detail!("scan-waiver-hours", max = HOURS_MAX));
+        } else if terms
+            .containers
+            .as_ref()
+            .is_some_and(|list| !(1..=CONTAINERS_MAX).contains(&list.len()))
+        {
+            return invalid(
+                "equipment_ids",
+                detail!("scan-waiver-list-length", max = CONTAINERS_MAX),
+            );
+        } else if self.lanes.values().all(|lane| lane.spec.terminal != *terminal)
+            && self.cases_at(terminal).next().is_none()
+        {
+            return invalid("terminal", detail!("scan-waiver-terminal-unknown", terminal));
+        } else if self
+            .scan_waivers()
+            .filter(|(_, waiver)| !waiver.has_ended(self.now))
+            .count()
+            >= WAIVERS_MAX
+        {
+            return refuse(
+                RefusalReason::TooMany,
+                "",
+                detail!("scan-waivers-limit", max = WAIVERS_MAX),
+            );
+        }
+        for container in terms.containers.iter().flatten() {
+            if self
+                .open_inspection(container)
+                .is_none_or(|case| case.terminal != *terminal)
+            {
+                let detail = detail!("scan-waiver-container-unknown", container, terminal);
+                return refuse(RefusalReason::UnknownContainer, "equipment_ids", detail);
+            }
+        }
+        Ok(())
+    }
+
+    fn cases_at(&self, terminal: &TerminalId) -> impl Iterator<Item = &Arc<Inspection>> {
+        self.cases
+            .iter_from(InspectionNo(0))
+            .filter(move |case| case.terminal == *terminal)
+    }
+
+    pub(super) fn evolve_scan_waiver(&mut self, entry: EntryNo, by: Principal, change: &WaiverChange, reason: &str) {
+        let now = self.now;
+        match change {
+            WaiverChange::Propose(terms) => {
+                let listed = terms.containers.iter().flatten();
+                let waiver = ScanWaiver {
+                    terms: terms.clone(),
+                    proposed_by: by,
+                    reason: reason.to_owned(),
+                    confirmed_by: None,
+                    ends: now.plus_millis(PENDING_RULING_TTL_MS),
+                    ended: false,
+                    revoked: false,
+                    visits: listed
+                        .filter_map(|container| Some(self.open_inspection(container)?.no))
+                        .collect(),
+                };
+                let in_use = self.waived_scan_counts();
+                let earlier = std::mem::take(&mut self.scan_waivers.by_id).into_iter();
+                let retained = earlier.filter(|(id, waiver)| !waiver.has_ended(now) || in_use.contains_key(id));
+                self.scan_waivers.by_id = retained.chain([(entry, Arc::new(waiver))]).collect();
+            }
+            WaiverChange::Confirm(id) => self.scan_waivers.update(*id, |waiver| {
+                waiver.confirmed_by = Some(by);
+                waiver.ends = now.plus_millis(u64::from(waiver.terms.hours) * HOUR_MS);
+            }),
+            WaiverChange::End(id) | WaiverChange::Revoke(id) => self.scan_waivers.update(*id, |waiver| {
+                waiver.end(now);
+                waiver.revoked |= matches!(change, WaiverChange::Revoke(_));
+            }),
+        }
+        if let (WaiverChange::Confirm(_) | WaiverChange::Revoke(_), Some(terms)) = (change, self.waiver_terms(change)) {
+            let affected = Vec::from_iter(self.cases_at(&terms.terminal).map(|case| case.no));
+            self.scan_waivers.to_recheck.extend(affected);
+        }
+    }
+
+    /// Queues the inspections of `event` for [`Self::next_waiver_event`], and applies its effect on the waivers.
+    pub(super) fn track_scan_waivers(&mut self, actor: &Actor, event: &Event) {
+        let (waivers, now) = (&mut self.scan_waivers, self.now);
+        if waivers.by_id.is_empty() {
+            return;
+        }
+        waivers.to_recheck.extend(event.subjects().inspections);
+        match (event, actor) {
+            // The end of a waiver may be among the entries that the restore has lost.
+            (Event::Restored { .. }, _) => waivers.update_all(|waiver| waiver.end(now)),
+            // The officers who signed a list did not know of this referral.
+            (Event::Selected { inspection, .. }, Actor::External { .. }) => {
+                waivers.update_all(|waiver| waiver.visits.retain(|no| no != inspection));
+            }
+            _ => {}
+        }
+    }
+
+    /// Returns the next release or revocation. It is logged after all events that could block the container.
+    pub(super) fn next_waiver_event(&mut self) -> Option<Event> {
+        while let Some(&no) = self.scan_waivers.to_recheck.get_min() {
+            let event = self.cases.get(no).and_then(|case| match case.waived_scan() {
+                Some(waived) => self.waiver_revocation(case, waived.waiver),
+                None => self.waiver_release(case),
+            });
+            if event.is_some() {
+                return event;
+            }
+            self.scan_waivers.to_recheck.remove(&no);
+        }
+        None
+    }
+
+    fn waiver_release(&self, case: &Inspection) -> Option<Event> {
+        let (id, waiver) = self.scan_waivers().find(|(_, waiver)| {
+            let is_covered = || match waiver.terms.containers {
+                Some(_) => waiver.visits.contains(&case.no),
+                None => !case.is_referred_for_scan(),
+            };
+            waiver.confirmed_by.is_some()
+                && !waiver.has_ended(self.now)
+                && waiver.terms.terminal == case.terminal
+                && is_covered()
+        })?;
+        if self.has_record_in_inbox(case.no) || self.is_satisfied_by_scans(case) {
+            return None;
+        }
+        Some(Event::ScanWaived {
+            inspection: case.no,
+            equipment: case.equipment.clone(),
+            waived: Arc::new(WaivedScan {
+                sensors: self.waivable_sensors(case)?,
+                waiver: id,
+                proposed_by: waiver.proposed_by.clone(),
+                confirmed_by: waiver.confirmed_by.clone()?,
+                reason: waiver.reason.clone(),
+            }),
+        })
+    }
+
+    /// Revokes a release that still rests on its waiver, if an officer has asked for that or the terminal has changed.
+    fn waiver_revocation(&self, case: &Inspection, id: EntryNo) -> Option<Event> {
+        let waiver = self.scan_waivers.by_id.get(&id)?;
+        let is_void = waiver.revoked || waiver.terms.terminal != case.terminal;
+        if !is_void || case.stage != Stage::Released || !case.adjudications.is_empty() {
+            return None;
+        }
+        let stage = match case.conclusion {
+            None => self.stage_for_controls(case, true, false, false),
+            Some(_) if Measurements::of(case, None).coverage(Modality::Radiography).state == CheckState::Passed => {
+                return None;
+            }
+            Some(_) => Stage::UnderReview,
+        };
+        Some(Event::ScanWaiverRevoked {
+            inspection: case.no,
+            equipment: case.equipment.clone(),
+            waiver: id,
+            stage,
+        })
+    }
+
+    /// Returns the sensors that a container would go without, or `None` if it waits for anything but its scan.
+    pub(super) fn waivable_sensors(&self, case: &Inspection) -> Option<Vec<Modality>> {
+        let (_, policy) = self.policy()?;
+        let is_untouched = case.adjudications.is_empty()
+            && case.targeting.examinations.is_empty()
+            && case.second_look.is_none()
+            && self.hold_on(&case.equipment).is_none();
+        // The unreadable part of a damaged record may have contained an alarm.
+        let has_unread_record =
+            case.scan_to_reanalyse().is_some() || case.scans.iter().any(|item| item.scan.is_damaged());
+        if !is_untouched || has_unread_record || case.is_exercise() || case.is_unannounced() {
+            return None;
+        }
+        let lacks_only_scan = match (case.stage, &self.case_blockers(case)[..]) {
+            // No verdict has weighed the evidence of an aborted pass.
+            (Stage::Queued, [Blocker::Scan]) => case.passes.0 == 0 && self.is_clean_so_far(case, policy),
+            (Stage::UnderReview, [Blocker::MissingEvidence]) => self.lacks_only_image(case),
+            _ => false,
+        };
+        if !lacks_only_scan || self.checks(case).iter().any(prevents_waiver) {
+            return None;
+        }
+        let measurements = Measurements::of(case, Some(policy));
+        let is_missing = |sensor: &Modality| measurements.coverage(*sensor).state != CheckState::Passed;
+        let is_waivable = case.targeting.selection.as_ref().is_none_or(|selection| {
+            let ordered = selection
+                .controls
+                .sensors
+                .iter()
+                .filter(|sensor| **sensor != Modality::Radiography);
+            selection.controls.scan && !ordered.chain(&selection.passive).any(is_missing)
+        });
+        let is_due = |sensor: &Modality| *sensor == Modality::Radiography || measurements.coverage(*sensor).required;
+        (is_waivable && is_missing(&Modality::Radiography))
+            .then(|| measurements.sensors().filter(is_due).filter(is_missing).collect())
+    }
+
+    /// Whether neither the documents nor the measurements so far speak against a container without a conclusion.
+    fn is_clean_so_far(&self, case: &Inspection, policy: &Policy) -> bool {
+        let tier_so_far = || {
+            let policy = Policy {
+                required: Vec::new(),
+                ..policy.clone()
+            };
+            let (evidence, drifting) = (case.evidence_at(&case.evidence_set()), self.drift_charts.drifting());
+            FusionRule::AllEvidence
+                .judge(&policy, &case.as_fusion_case(&evidence, self.now, &drifting))
+                .tier
+        };
+        !self.is_held_by_documents(case, policy)
+            && (case.usable_scans().next().is_none() || tier_so_far() == Tier::Release)
+    }
+
+    /// Whether a clean image would release a concluded container.
+    fn lacks_only_image(&self, case: &Inspection) -> bool {
+        let mut completed = case.clone();
+        completed.complete_evidence(Vec::new(), Tier::Release);
+        case.has_open_gaps()
+            && case.required_gaps().all(|sensor| sensor == Modality::Radiography)
+            && self.has_valid_release_approval(&completed)
+    }
+}
+
+fn prevents_waiver(check: &Check) -> bool {
+    use NotMadeReason::{DeviceFault, NoRecord, Outdated};
+    match (check.kind, check.state) {
+        (CheckKind::Image, CheckState::NotMade(reason)) => !matches!(reason, NoRecord | DeviceFault | Outdated),
+        (_, CheckState::NotMade(_)) => check.required,
+        (_, state) => state == CheckState::Failed,
+    }
+}
