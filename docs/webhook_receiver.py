@@ -41,7 +41,7 @@ CREATE TABLE IF NOT EXISTS lost (container TEXT PRIMARY KEY, may_leave INTEGER N
 
 
 def entry_of(sequence: str) -> int:
-    return int(sequence.rpartition("-")[2])
+    return int(sequence.split("-")[1])
 
 
 class Gate:

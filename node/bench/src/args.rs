@@ -24,6 +24,8 @@ Examples:
     Stream(StreamArgs),
     /// Measure reads of single cases, at the leader and at a follower.
     Read(ReadArgs),
+    /// Measure the time until a new instruction reaches all watching clients, against the write's acknowledgement.
+    Instructions(InstructionsArgs),
     /// Kill the leader under load: measure the time until the next write succeeds, and check that none is lost.
     Failover(FailoverArgs),
     /// Transfer leadership under load: measure the longest pause between writes, and check that no request fails.
@@ -309,6 +311,20 @@ pub struct HandoverArgs {
     /// Clients that write continuously, spread over all nodes.
     #[arg(long, default_value_t = 16, value_parser = clap::value_parser!(u32).range(1..=1024))]
     pub writers: u32,
+}
+
+/// `portcullis bench instructions`.
+#[derive(Debug, Clone, Args)]
+pub struct InstructionsArgs {
+    /// Cluster options.
+    #[command(flatten)]
+    pub bed: NodesArgs,
+    /// Watching clients, each with its own connection, spread over all nodes.
+    #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..=1000))]
+    pub clients: u32,
+    /// Duration and rounds.
+    #[command(flatten)]
+    pub pace: PaceArgs,
 }
 
 /// `portcullis bench inspect`.

@@ -23,6 +23,7 @@ mod handover;
 mod harness;
 mod history;
 mod inspect;
+mod instructions;
 mod kill_with_parent;
 mod load;
 mod machine;
@@ -123,6 +124,7 @@ async fn measure(global: &GlobalOptions, command: BenchCommand) -> anyhow::Resul
         BenchCommand::Commit(args) => args.bed.dir.as_deref(),
         BenchCommand::Stream(args) => args.bed.dir.as_deref(),
         BenchCommand::Read(args) => args.bed.dir.as_deref(),
+        BenchCommand::Instructions(args) => args.bed.dir.as_deref(),
         BenchCommand::Failover(args) => args.bed.dir.as_deref(),
         BenchCommand::Handover(args) => args.bed.dir.as_deref(),
         BenchCommand::Restart(args) => args.bed.dir.as_deref(),
@@ -174,6 +176,7 @@ async fn dispatch(harness: &mut Harness, global: &GlobalOptions, command: &Bench
             Ok(report)
         }
         BenchCommand::Read(args) => read::run(harness, global, args).await,
+        BenchCommand::Instructions(args) => Box::pin(instructions::run(harness, global, args)).await,
         BenchCommand::Failover(args) => failover::run(harness, global, args).await,
         BenchCommand::Handover(args) => handover::run(harness, global, args).await,
         BenchCommand::Restart(args) => restart::run(harness, global, args).await,

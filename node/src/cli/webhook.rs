@@ -32,6 +32,7 @@ Example:
         #[arg(long, value_name = "NAME")]
         subscriber: Option<String>,
         /// Only events of this kind; clearance_changed means all holds and releases. Repeatable.
+        /// instruction_changed, alone, delivers the current instructions and their changes.
         #[arg(long)]
         kind: Vec<String>,
         /// Log entry to start at; by default the next event.

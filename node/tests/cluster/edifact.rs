@@ -154,7 +154,7 @@ async fn start_port_without_scans() -> TestSeaport {
     port
 }
 
-fn start_gateway(port: &TestSeaport, partners: &str) -> Child {
+pub(crate) fn start_gateway(port: &TestSeaport, partners: &str) -> Child {
     let (identity, endpoints) = (port.path("system-tos-1.pem"), port.addresses.join(","));
     let arguments = [
         "edi",

@@ -14,7 +14,10 @@ use crate::python_client::python_with_modules;
 use crate::support::{Cluster, DEADLINE, announce_request, eventually, portal_only_lane};
 use crate::tls_cluster::TestSeaport;
 
-const MANUAL: &str = include_str!("../../../docs/integrating.md");
+const MANUAL: &str = concat!(
+    include_str!("../../../docs/reference/api.md"),
+    include_str!("../../../docs/integrating.md")
+);
 const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 
 /// Returns the manual's curl commands, rewritten to call `address`.

@@ -27,19 +27,20 @@ pub(crate) async fn port_with_scanner() -> (TestSeaport, ScannerSite) {
     ] {
         port.grant(name, role, &[]).await;
     }
-    let site = ScannerSite::register(&port, "north", "T1").await;
-    let added = run_as(
-        &port,
-        ANA,
-        "scanner add north --terminal T1 --lane 3 --kind radiography",
-    )
-    .await;
-    assert_eq!(added.ok_json()["lane"], 3);
+    let site = add_scanner(&port).await;
     let policy = repository_file("cluster-config/policies/x-ray-only.toml");
     run_as(&port, ANA, &format!("policy activate {policy} --reason test"))
         .await
         .ok_json();
     (port, site)
+}
+
+/// Registers the X-ray scanner `north` on lane 3.
+pub(crate) async fn add_scanner(port: &TestSeaport) -> ScannerSite {
+    let site = ScannerSite::register(port, "north", "T1").await;
+    let added = run_as(port, ANA, "scanner add north --terminal T1 --lane 3 --kind radiography").await;
+    assert_eq!(added.ok_json()["lane"], 3);
+    site
 }
 
 #[track_caller]
@@ -318,7 +319,7 @@ async fn wait_for_instruction(port: &TestSeaport, action: &str, text: &str) {
     .await;
 }
 
-async fn submit_image_verdict(port: &TestSeaport, verdict: &str) {
+pub(crate) async fn submit_image_verdict(port: &TestSeaport, verdict: &str) {
     let review = eventually("an image is allocated", async || {
         let work = run_as(port, OFFICER, "images next").await.ok_json();
         work["work"]["tasks"][0]["review"].as_u64().ok_or(work.to_string())

@@ -113,7 +113,7 @@ async fn wait_for_webhook_field(port: &TestSeaport, name: &str, field: &str, tex
 }
 
 /// Runs a write command, retrying with the same request ID in case an election is in progress.
-async fn write_with_retry(port: &TestSeaport, user: &str, args: &[&str]) {
+pub(crate) async fn write_with_retry(port: &TestSeaport, user: &str, args: &[&str]) {
     let id = format!("r{}", rand::random::<u64>());
     eventually("the write is applied", async || {
         let output = port.run_as(user, &[args, &["--request-id", &id]].concat()).await;
@@ -122,7 +122,7 @@ async fn write_with_retry(port: &TestSeaport, user: &str, args: &[&str]) {
     .await;
 }
 
-async fn announce_and_await_release(port: &TestSeaport, container: &str) {
+pub(crate) async fn announce_and_await_release(port: &TestSeaport, container: &str) {
     write_with_retry(
         port,
         TERMINAL,
@@ -145,12 +145,12 @@ async fn announce_and_await_release(port: &TestSeaport, container: &str) {
     .await;
 }
 
-async fn hold(port: &TestSeaport, container: &str) {
+pub(crate) async fn hold(port: &TestSeaport, container: &str) {
     write_with_retry(port, OFFICER, &["hold", "place", container, "--reason", "tip-off"]).await;
 }
 
 /// Kills the leader, which delivers the webhooks, and returns its node ID.
-async fn kill_leader(port: &mut TestSeaport) -> usize {
+pub(crate) async fn kill_leader(port: &mut TestSeaport) -> usize {
     let leader = eventually("the leader responds", async || {
         let listing = port.run_as(ADMIN, &["webhook", "ls"]).await.stdout;
         let json = serde_json::from_str(&listing).unwrap_or(Value::Null);
@@ -166,7 +166,7 @@ async fn kill_leader(port: &mut TestSeaport) -> usize {
 }
 
 /// A cluster with TLS that releases every container at once.
-async fn launch_without_scanning(allowed: &[&str]) -> TestSeaport {
+pub(crate) async fn launch_without_scanning(allowed: &[&str]) -> TestSeaport {
     let mut port = TestSeaport::prepare_with_short_timeouts().await;
     port.issue_certificate(&port.path("pki"), "node", "9").await;
     let authorities = port.path("authorities.pem");

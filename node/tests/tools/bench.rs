@@ -86,6 +86,20 @@ fn assert_valid_row(row: &Value, system: &str, mode: &str, clients: u64, batch: 
 
 #[tokio::test]
 #[ignore = "slow: demo"]
+async fn instructions_bench_compares_delivery_with_acknowledgement() {
+    let report = bench(&["instructions", "--clients", "6", "--seconds", "3", "--rounds", "1"]).await;
+    let (acknowledged, delivered) = (&report["rows"][0], &report["rows"][1]);
+    assert_valid_row(acknowledged, "portcullis", "acknowledged", 1, 1);
+    assert_valid_row(delivered, "portcullis", "delivered", 6, 1);
+    let ratio = number_field(delivered, "p99_us") / number_field(acknowledged, "p99_us");
+    assert!(
+        (number_field(&report["ratios"][0], "p99") - ratio).abs() < 0.001,
+        "{report}"
+    );
+}
+
+#[tokio::test]
+#[ignore = "slow: demo"]
 async fn commit_bench_reports_each_client_count_and_the_machine() {
     let report = bench(&[
         "commit",

@@ -190,6 +190,11 @@ impl Webhooks {
         self.by_name.values().flat_map(secrets_of)
     }
 
+    /// Returns whether the log has a restore at or after `entry`.
+    pub fn has_restore_from(&self, entry: EntryNo) -> bool {
+        self.restores.iter().any(|restore| restore.entry >= entry)
+    }
+
     /// Returns the origin of an entry in the log of cluster `current`. The result is stable across later restores.
     pub fn origin(&self, entry: EntryNo, current: ClusterId) -> EntryOrigin {
         let next_restore = self.restores.iter().find(|restore| entry < restore.entry);

@@ -4,6 +4,7 @@ mod completeness;
 mod consumed;
 mod folder;
 mod inbox;
+mod instructions;
 mod journal;
 mod metrics;
 mod outbox;

@@ -1,9 +1,9 @@
 //! Syncs holds and releases: compares each container's status with the last status sent to each partner, and sends the
 //! changes.
 //!
-//! Events only identify which containers to re-read. The status always comes from a linearizable read. A lagging node,
-//! or old events replayed after a restart, therefore cannot make the gateway send a release that a later hold has
-//! revoked.
+//! The instruction stream and events only identify which containers to re-read. The status always comes from a
+//! linearizable read. A lagging node, or old events replayed after a restart, therefore cannot make the gateway send a
+//! release that a later hold has revoked.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,6 +27,7 @@ use portcullis_wire::instruction::instruction_text;
 use serde_json::json;
 use tokio::time::timeout;
 
+use super::instructions::InstructionWatch;
 use super::outbox::{Attempt, Outbox, OutgoingFile, PermitState, SentStatus, StatusChanges};
 use super::partners::StatusScope;
 use super::recovery::StopReporter;
@@ -41,14 +42,12 @@ const MAX_INDIVIDUAL_READS: usize = 500;
 const CONCURRENT_READS: usize = 8;
 /// Interval between re-reads of detained containers while the log is growing.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(10);
-/// Events that change the status, the instruction or the terminal without setting `may_leave`.
-const OTHER_RELEVANT_EVENTS: [&str; 18] = [
+/// Events that can change the status code, the permit or the partner without changing `may_leave` or the instruction.
+const STATUS_EVENTS: [&str; 16] = [
     "move_permitted",
     "permit_cancelled",
     "move_started",
-    "lane_advised",
     "enqueued",
-    "assigned",
     "aborted",
     "second_look_granted",
     "observed",
@@ -78,6 +77,8 @@ pub(super) struct StatusSyncer {
     /// Whether the cluster was frozen during the last sync.
     frozen: bool,
     reporter: StopReporter,
+    /// The ID of the watched cluster, and the watch.
+    instructions: Option<(String, InstructionWatch)>,
     /// The time and log size at which detained containers were last re-read.
     last_recheck: Option<(Instant, u64)>,
     /// Index of the endpoint to stream events from.
@@ -107,6 +108,8 @@ impl StatusSyncer {
         // `self.position` stays `None` unless this sync succeeds, so a failure makes the next sync compare all
         // containers. The start or end of a release freeze also forces a full comparison.
         let position = self.position.take();
+        // A failed sync also ends the watch, which would otherwise keep calling a cluster that has been replaced.
+        self.instructions.take_if(|_| position.is_none());
         let (site, recovery) = Box::pin(self.connect(gateway)).await?;
         let (cluster, position) = (&site.cluster, position.filter(|_| self.frozen == recovery.frozen));
         self.frozen = recovery.frozen;
@@ -127,12 +130,22 @@ impl StatusSyncer {
         let has_grown = position != Some((head.cluster_id.clone(), head.size));
         let mut changed = None;
         if let Some((_, from)) = position.filter(can_resume) {
+            self.instructions.take_if(|(id, _)| *id != head.cluster_id);
+            let start_watch = || (head.cluster_id.clone(), InstructionWatch::start(cluster));
+            let instructed = self.instructions.get_or_insert_with(start_watch).1.take_changed();
+            // Without the stream, as on nodes before 0.7, any event may have changed an instruction.
+            let is_relevant = |event: &v1::Event| {
+                instructed.is_none() || event.may_leave.is_some() || STATUS_EVENTS.contains(&event.kind.as_str())
+            };
             let events = timeout(
                 cluster.timeout(),
-                containers_in_events(cluster, self.endpoint_index, from, head.size),
+                containers_in_events(cluster, self.endpoint_index, from, head.size, is_relevant),
             )
             .await;
-            changed = events.ok().and_then(Result::ok);
+            changed = events
+                .ok()
+                .and_then(Result::ok)
+                .map(|named| &named | &instructed.unwrap_or_default());
             self.endpoint_index += usize::from(changed.is_none());
         }
         let (mut latest, mut failure) = (LatestInspections::new(), None);
@@ -171,6 +184,9 @@ impl StatusSyncer {
                 failure = Some(error)
             }
             Err(error) => return Err(error),
+        }
+        if let Some((_, watch)) = &self.instructions {
+            latest.values().flatten().for_each(|read| watch.compare(read));
         }
         // Read alarms after inspections, so that a scan result is never processed without its alarm.
         if has_grown || !latest.is_empty() {
@@ -321,8 +337,14 @@ async fn open_inspections(cluster: &Cluster) -> Result<LatestInspections, Failur
     }
 }
 
-/// Returns the containers whose status may have been changed by log entries `from..to`.
-async fn containers_in_events(cluster: &Cluster, node: usize, from: u64, to: u64) -> Result<BTreeSet<String>, Failure> {
+/// Returns the containers that are named by the relevant events of log entries `from..to`.
+async fn containers_in_events(
+    cluster: &Cluster,
+    node: usize,
+    from: u64,
+    to: u64,
+    is_relevant: impl Fn(&v1::Event) -> bool,
+) -> Result<BTreeSet<String>, Failure> {
     let (mut containers, mut inspections_to_resolve) = (BTreeSet::new(), BTreeSet::new());
     if from == to {
         return Ok(containers);
@@ -348,7 +370,7 @@ async fn containers_in_events(cluster: &Cluster, node: usize, from: u64, to: u64
         {
             Some(Item::Event(event)) => {
                 next_entry = event.entry + 1;
-                if event.may_leave.is_some() || OTHER_RELEVANT_EVENTS.contains(&event.kind.as_str()) {
+                if is_relevant(&event) {
                     match event.equipment_id.is_empty() {
                         true => inspections_to_resolve.extend(event.inspections),
                         false => drop(containers.insert(event.equipment_id)),

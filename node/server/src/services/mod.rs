@@ -25,6 +25,7 @@ mod lane_routing;
 mod lanes;
 mod log;
 mod login;
+mod mail;
 mod membership;
 mod metrics;
 mod officer_statistics;
@@ -47,6 +48,7 @@ mod sharing;
 mod similar;
 mod submit;
 mod targeting;
+mod terminal;
 mod traces;
 mod uploads;
 mod users;
@@ -78,6 +80,7 @@ use crate::access_log::AccessLogStore;
 use crate::archive::Archive;
 use crate::clock::PortTime;
 use crate::heartbeat::Heartbeats;
+use crate::instruction_feed::InstructionFeed;
 use crate::last_hour::LastHourStats;
 use crate::link::{HostSlot, Links};
 use crate::login::LoginSettings;
@@ -103,6 +106,7 @@ pub struct GrpcServices {
     drills: Component<drills::Drills>,
     /// The versions of watch lists that are published to partner agencies.
     editions: Component<sharing::EditionCache>,
+    instructions: Component<InstructionFeed>,
     lane_stats: Component<LastHourStats>,
     watch_lists: Component<crate::selector::WatchListIndexes>,
     members: Component<membership::MembershipManager>,
@@ -195,10 +199,13 @@ impl GrpcServices {
         let lists = watch_lists.clone();
         // Collectors are the hauliers, drivers and vehicles that pick up containers.
         personal.screen_collectors_with(Box::new(move |ledger, names| lists.screen_names(ledger, names)));
+        let (time_zone, tasks) = (&deps.config.time_zone, deps.heartbeats.tasks());
+        crate::mail::start(&deps.consensus, &personal, time_zone, tasks, &deps.stop);
+        let feed = InstructionFeed::start(&deps.consensus, &deps.port_time, deps.heartbeats.tasks(), &deps.stop);
         let webhooks = crate::webhooks::Webhooks::start(
             deps.cluster,
             &deps.config,
-            &deps.consensus,
+            (&deps.consensus, &feed),
             &personal,
             &deps.port_time,
             deps.heartbeats.tasks(),
@@ -285,6 +292,7 @@ impl GrpcServices {
                 has_certificate: deps.identity.is_some(),
             }),
             editions: Component::new(sharing::EditionCache::default()),
+            instructions: Component::new(feed),
             lane_stats: Component::new(deps.last_hour),
             watch_lists: Component::new(watch_lists),
             members: Component::new(membership::MembershipManager {

@@ -6,7 +6,7 @@ use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use chrono::{DateTime, SecondsFormat};
 use portcullis_connect::JsonError;
-use portcullis_domain::id::{ClusterId, Timestamp, WebhookName};
+use portcullis_domain::id::{ClusterId, EntryNo, Timestamp, WebhookName};
 use portcullis_domain::webhook::EntryOrigin;
 use portcullis_proto::v1 as pb;
 use portcullis_wire::webhook::Secret;
@@ -33,8 +33,7 @@ impl Message {
         let kind = format!("portcullis.event.{}", event.kind);
         let data = portcullis_connect::event_json(&event)?;
         let mut envelope = envelope(origin.cluster, &id, &kind, Timestamp(event.at_ms), data);
-        // Sequences are compared as text. Entry numbers can decrease after a restore, so the restore time comes first.
-        envelope["sequence"] = json!(format!("{:013}-{:020}", origin.since.0, event.entry));
+        envelope["sequence"] = json!(sequence(origin, EntryNo(event.entry)));
         if !event.equipment_id.is_empty() {
             envelope["subject"] = json!(event.equipment_id);
         }
@@ -43,6 +42,22 @@ impl Message {
         }
         let body = envelope.to_string().into();
         Ok(Self { id, body })
+    }
+
+    /// Builds one attempt to deliver instructions that reflect `entry`. The Raft term and the attempt's number order the
+    /// messages of one entry.
+    pub(super) fn instructions(
+        origin: EntryOrigin,
+        entry: EntryNo,
+        (term, attempt): (u64, u64),
+        at: Timestamp,
+        data: Value,
+    ) -> Self {
+        let id = format!("{}-{}-{term}-{attempt}", origin.cluster, entry.0);
+        let mut envelope = envelope(origin.cluster, &id, "portcullis.instructions", at, data);
+        envelope["sequence"] = json!(format!("{}-{term:020}-{attempt:020}", sequence(origin, entry)));
+        let body = envelope.to_string().into();
+        Self { id, body }
     }
 
     /// Builds a test event, which has no log entry.
@@ -66,6 +81,11 @@ impl Message {
         };
         Vec::from_iter(secrets.iter().map(sign)).join(" ")
     }
+}
+
+/// Sequences are compared as text. Entry numbers can decrease after a restore, so the restore time comes first.
+fn sequence(origin: EntryOrigin, entry: EntryNo) -> String {
+    format!("{:013}-{:020}", origin.since.0, entry.0)
 }
 
 fn envelope(cluster: ClusterId, id: &str, kind: &str, at: Timestamp, data: Value) -> Value {

@@ -1,12 +1,14 @@
 //! Webhook delivery. On the leader, one worker for each webhook sends events in order; a supervisor commits their cursors and
 //! raises their alarms. `docs/adr/webhooks.md` explains the design.
 
+mod instructions;
 mod message;
 mod sender;
 mod supervisor;
 mod worker;
 
 use std::collections::BTreeMap;
+use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -27,6 +29,7 @@ use self::sender::Sender;
 use crate::access::granted_read_permissions;
 use crate::access::methods::{self, Callers};
 use crate::clock::PortTime;
+use crate::instruction_feed::InstructionFeed;
 use crate::personal::PersonalData;
 use crate::tasks::{Tasks, supervise, while_leader};
 use crate::telemetry::metric::MetricFamily;
@@ -43,6 +46,10 @@ struct Shared {
     consensus: Consensus,
     personal: PersonalData,
     port_time: PortTime,
+    feed: InstructionFeed,
+    /// Numbers the deliveries of instructions, across runs. Starts from the clock, because a restarted leader can keep
+    /// its term.
+    instruction_attempts: AtomicU64,
     /// Empty unless this node is the leader.
     runs: Mutex<BTreeMap<WebhookName, DeliveryRun>>,
 }
@@ -72,7 +79,7 @@ impl Webhooks {
     pub(crate) fn start(
         cluster: ClusterId,
         config: &NodeConfig,
-        consensus: &Consensus,
+        (consensus, feed): (&Consensus, &InstructionFeed),
         personal: &PersonalData,
         port_time: &PortTime,
         tasks: &Tasks,
@@ -85,6 +92,8 @@ impl Webhooks {
             consensus: consensus.clone(),
             personal: personal.clone(),
             port_time: port_time.clone(),
+            feed: feed.clone(),
+            instruction_attempts: AtomicU64::new(port_time.unix_ms().saturating_mul(1000)),
             runs: Mutex::default(),
         }));
         supervise!(tasks, "webhooks", stop, [webhooks], async move {

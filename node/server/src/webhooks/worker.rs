@@ -3,9 +3,10 @@
 //! An event is sent only after the receiver has acknowledged all earlier events, and none is skipped. If a request
 //! arrives out of order, even from a former leader, it is therefore a duplicate whose id the receiver has already seen.
 
+use std::sync::Arc;
 use std::time::Duration;
 
-use portcullis_consensus::Consistency;
+use portcullis_consensus::{Consistency, View};
 use portcullis_domain::backoff::Backoff;
 use portcullis_domain::codec;
 use portcullis_domain::event::{Event, Leaf};
@@ -14,10 +15,13 @@ use portcullis_domain::instruction::Instruction;
 use portcullis_domain::webhook::Webhook;
 use portcullis_wire::audience::{Audience, Disclosure, WITHHELD};
 use portcullis_wire::instruction::encode_instruction;
+use portcullis_wire::reader::Reader;
 use portcullis_wire::recovery::mask_frozen_event;
 use portcullis_wire::watch::WatchFilter;
+use portcullis_wire::webhook::delivers_instructions;
 use tokio::time::{Instant, sleep};
 
+use super::instructions::InstructionSource;
 use super::message::Message;
 use super::sender::{Failure, Sender};
 use super::{DeliveryRun, Webhooks};
@@ -37,6 +41,8 @@ pub(super) struct Worker {
     name: WebhookName,
     run_id: EntryNo,
     filter: WatchFilter,
+    /// Used only by a webhook of the kind `instruction_changed`.
+    instructions: Option<InstructionSource>,
     /// Tracks which terminal has each container, because that determines which events the subscriber may see.
     custody: CustodyTracker,
     sender: Sender,
@@ -67,6 +73,7 @@ impl Worker {
             name: name.clone(),
             run_id: webhook.run,
             filter: WatchFilter::for_kinds(&webhook.target.kinds),
+            instructions: delivers_instructions(&webhook.target).then(InstructionSource::default),
             custody: CustodyTracker::new(&webhooks.0.consensus),
             sender: Sender::new(webhooks.clone()),
             next_entry: webhook.cursor.0,
@@ -78,8 +85,14 @@ impl Worker {
 
     /// Delivers events until the run ends or the receiver responds with 410 Gone.
     pub(super) async fn deliver_events(mut self) {
+        let mut instructions = self.instructions.take();
         loop {
-            match self.deliver_batch().await {
+            let result = match &mut instructions {
+                Some(source) => Box::pin(self.deliver_instructions(source)).await,
+                None => self.deliver_batch().await,
+            };
+
+            match result {
                 Ok(()) => {}
                 Err(DeliveryError::RunEnded) => return,
                 Err(DeliveryError::Failed(failure)) => {
@@ -101,6 +114,48 @@ impl Worker {
                 }
             }
         }
+    }
+
+    /// Makes at most one attempt to deliver instructions.
+    async fn deliver_instructions(&mut self, source: &mut InstructionSource) -> Result<(), DeliveryError> {
+        let shared = Arc::clone(&self.webhooks.0);
+        // The only event that passes the filter is `restored`, which must precede the new cluster's instructions.
+        while shared
+            .consensus
+            .with_ledger(|ledger| ledger.webhooks().has_restore_from(EntryNo(self.next_entry)))
+        {
+            self.deliver_batch().await?;
+        }
+        self.attempt_started = Instant::now();
+        source.wait().await?;
+        let (view, webhook, reader) = self.authorize().await?;
+        let log_size = view.log_size;
+        drop(view);
+        source.catch_up(&shared, reader.terminals(), log_size).await?;
+        if let Some(message) = source.message(&shared, log_size)? {
+            let sent = self.sender.send(&webhook, &message, shared.settings.timeout).await;
+            sent.map_err(DeliveryError::Failed)?;
+            source.acknowledge();
+            self.update_run(|run| run.successes += 1);
+        }
+        self.next_entry = log_size;
+        self.backoff.reset();
+        self.update_run(|run| (run.next, run.failing, run.recovered) = (log_size, None, true));
+        Ok(())
+    }
+
+    /// Returns the current ledger, the webhook and its subscriber's permissions.
+    async fn authorize(&self) -> Result<(Arc<View>, Webhook, Reader), DeliveryError> {
+        // Read linearizably, so that a deposed leader does not deliver based on stale grants or a stale clearance.
+        let view = self.webhooks.0.consensus.read(Consistency::Lease).await;
+        let view = view.map_err(|error| format!("the ledger cannot be read: {error}"))?;
+        let is_current = |webhook: &&Webhook| webhook.run == self.run_id && webhook.suspended.is_none();
+        let webhook = view.ledger.webhooks().get(&self.name).filter(is_current);
+        let webhook = webhook.ok_or(DeliveryError::RunEnded)?.clone();
+        let reader = self
+            .webhooks
+            .authorize_subscriber(&view.ledger, webhook.target.subscriber.as_ref())?;
+        Ok((view, webhook, reader))
     }
 
     async fn deliver_batch(&mut self) -> Result<(), DeliveryError> {
@@ -142,20 +197,8 @@ impl Worker {
     async fn attempt(&mut self, entry: EntryNo, leaf: &Leaf) -> Result<bool, DeliveryError> {
         let shared = &*self.webhooks.0;
         self.attempt_started = Instant::now();
-        // Read linearizably, so that a deposed leader does not deliver based on stale grants or a stale clearance.
-        let view = shared.consensus.read(Consistency::Lease).await;
-        let view = view.map_err(|error| format!("the ledger cannot be read: {error}"))?;
+        let (view, webhook, reader) = self.authorize().await?;
         let ledger = &view.ledger;
-        let is_current = |webhook: &&Webhook| webhook.run == self.run_id && webhook.suspended.is_none();
-        let webhook = ledger
-            .webhooks()
-            .get(&self.name)
-            .filter(is_current)
-            .ok_or(DeliveryError::RunEnded)?
-            .clone();
-        let reader = self
-            .webhooks
-            .authorize_subscriber(ledger, webhook.target.subscriber.as_ref())?;
         if !passes_prefilter(&self.filter, &leaf.event, reader.audience()) {
             return Ok(false);
         }

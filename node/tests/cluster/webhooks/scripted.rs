@@ -136,6 +136,48 @@ async fn events_keep_their_order_and_ids_across_retries_replays_and_a_restore() 
     );
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: integrations"]
+async fn a_restored_cluster_reports_the_restore_before_its_snapshot_of_instructions() {
+    let mut cluster = Cluster::start_with_short_timeouts(1, Vec::new()).await;
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("http://{}/", listener.local_addr().unwrap());
+    let (settings, endpoint) = (format!("[webhooks]\nallow = [{url:?}]\n"), cluster.endpoint(1));
+    let cli = async |args: &[&str]| run(&[args, &["--endpoint", &endpoint]].concat()).await;
+    let next = async || PendingDelivery::accept(&listener).await.respond(200).await;
+    cluster.node(1).stop().await;
+    cluster.node(1).append_config(&settings);
+    cluster.node(1).start();
+    cluster.wait_until_ready().await;
+    let add = [
+        "webhook",
+        "add",
+        "gate",
+        &url,
+        "--kind",
+        "instruction_changed",
+        "--from",
+        "0",
+    ];
+    assert!(cli(&add).await.stderr.contains("start with the current state"));
+    cli(&add[..6]).await.ok_json();
+    let before = next().await;
+
+    restore(&mut cluster, &settings).await;
+    eventually("the webhook resumes", async || {
+        let replayed = cli(&["webhook", "replay", "gate", "--request-id", "replay"]).await;
+        (replayed.code == Some(0)).then_some(()).ok_or(replayed.stderr)
+    })
+    .await;
+    let events = [before, next().await, next().await];
+    assert_eq!(events[1]["type"], "portcullis.event.restored");
+    assert_eq!(events[2]["data"]["reset"], true);
+    assert!(
+        events.is_sorted_by(|a, b| a["sequence"].as_str() < b["sequence"].as_str()),
+        "{events:?}"
+    );
+}
+
 /// Backs up the node and restores it as a new cluster at the same address.
 async fn restore(cluster: &mut Cluster, settings: &str) {
     let node = cluster.node(1);
