@@ -89,6 +89,7 @@ pub fn is_administrative(event: &Event) -> bool {
         | Event::DocumentStored(_)
         | Event::BillCargoRecorded { .. }
         | Event::WebhooksAdvanced { .. }
+        | Event::MailSent { .. }
         | Event::ShareQueried { .. }
         | Event::Collected { .. }
         | Event::Reported { .. }

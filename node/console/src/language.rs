@@ -89,10 +89,12 @@ impl Language {
                     include_str!(concat!("../texts/", $code, "/desk.ftl")),
                     include_str!(concat!("../texts/", $code, "/uploads.ftl")),
                     include_str!(concat!("../texts/", $code, "/jobs.ftl")),
+                    include_str!(concat!("../texts/", $code, "/mail.ftl")),
                     include_str!(concat!("../texts/", $code, "/pilot.ftl")),
                     include_str!(concat!("../texts/", $code, "/reports.ftl")),
                     include_str!(concat!("../texts/", $code, "/people.ftl")),
                     include_str!(concat!("../texts/", $code, "/today.ftl")),
+                    include_str!(concat!("../texts/", $code, "/gatehouse.ftl")),
                     include_str!(concat!("../texts/", $code, "/recovery.ftl")),
                     include_str!(concat!("../texts/", $code, "/viewer.ftl")),
                 )

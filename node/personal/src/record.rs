@@ -41,7 +41,7 @@ pub enum Kind {
     LogKey,
     /// The secret of a shared watch list.
     ShareKey,
-    /// The password hash, TOTP key and recovery code hashes of a local account.
+    /// The password hash, TOTP key and recovery code hashes of a local account, or the e-mail settings.
     Credential,
 }
 

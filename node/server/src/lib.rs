@@ -26,7 +26,9 @@
 //! | `selector` | on the leader, computes the inputs for deciding which controls a container gets |
 //! | `rollout` | runs a candidate policy in shadow or as a canary, on the leader |
 //! | `fairness` | on the leader, checks past decisions and candidate policies for unequal treatment of groups |
+//! | `instruction_feed` | computes the changes of instructions, once for all subscribers |
 //! | `webhooks` | delivers events to HTTP endpoints, on the leader |
+//! | `mail` | sends urgent alarms by e-mail, on the leader |
 //! | [`retention`] | which raw readings have expired under the port's retention rules |
 //! | [`archive`] | the object store for archived raw readings |
 //! | [`inference`] | the model servers of external algorithms |
@@ -61,11 +63,13 @@ mod fairness;
 pub mod heartbeat;
 mod image_allocator;
 pub mod inference;
+mod instruction_feed;
 pub mod last_hour;
 pub mod link;
 pub mod log_throttle;
 pub mod login;
 pub mod losses;
+mod mail;
 pub mod members;
 mod memory;
 pub mod neighbours;

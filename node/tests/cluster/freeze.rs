@@ -28,7 +28,7 @@ fn path(cluster: &Cluster, name: &str) -> String {
     cluster.nodes[&1].data_dir().with_extension(name).display().to_string()
 }
 
-async fn back_up(cluster: &Cluster) -> String {
+pub(crate) async fn back_up(cluster: &Cluster) -> String {
     let store = path(cluster, "store");
     std::fs::create_dir_all(&store).unwrap();
     let line = format!(
@@ -39,7 +39,7 @@ async fn back_up(cluster: &Cluster) -> String {
 }
 
 /// Restores `backup` over the node's data and starts it as a new cluster at the same address.
-async fn restore(cluster: &mut Cluster, backup: &str) {
+pub(crate) async fn restore(cluster: &mut Cluster, backup: &str) {
     cluster.kill_all().await;
     let (node, id) = (&cluster.nodes[&1], ClusterId(rand::random()));
     std::fs::remove_dir_all(node.data_dir()).unwrap();

@@ -116,6 +116,8 @@ pub enum AlarmKey {
     ImageReview(ReviewAlarm),
     /// Backups need attention.
     Backup(BackupAlarm),
+    /// Urgent alarms cannot be sent by e-mail.
+    Mail,
 }
 
 /// The kinds of image review alarm.
@@ -239,7 +241,7 @@ canonical!(enum AlarmKey {
     13 => Rollout(kind), 14 => Observing(lane), 15 => Algorithm(node),
     16 => Radiation(equipment),
     20 => Witness(name), 32 => Revocation(node),
-    18 => Webhook(name),
+    18 => Webhook(name), 75 => Mail,
     65 => Backup(kind),
     39 => Recovery(kind),
     12 => List(name),
@@ -276,6 +278,7 @@ impl AlarmKey {
             Self::Radiation(_) => "radiation",
             Self::Witness(_) => "witness",
             Self::Webhook(_) => "webhook",
+            Self::Mail => "mail",
             Self::Late(_) => "late",
             Self::Manifest(_) => "manifest",
             Self::Storage(_) => "storage",
@@ -292,6 +295,14 @@ impl AlarmKey {
             Self::Store { .. } => "store",
             Self::ImageReview(_) => "image-review",
         }
+    }
+
+    /// Returns whether the alarm has priority 1, and is therefore sent by e-mail.
+    pub fn is_urgent(&self) -> bool {
+        matches!(
+            self.kind(),
+            "exit" | "late" | "radiation" | "transit" | "collector" | "scan" | "undelivered" | "recovery"
+        )
     }
 
     /// Returns whether the alarm reports a one-off incident instead of an ongoing condition.
@@ -338,6 +349,7 @@ impl AlarmKey {
             Self::Account(_) => Version::V6,
             Self::Revocation(_) | Self::LostPersonal(_) => Version::V4,
             Self::Webhook(_) => Version::V3,
+            Self::Mail => Version::V7,
             Self::Witness(_) => Version::V3,
             Self::Backup(_) => Version::V6,
             Self::Fairness => Version::V3,
@@ -384,6 +396,7 @@ impl fmt::Display for AlarmKey {
             Self::Witness(name) => write!(f, "{name}"),
             Self::List(name) | Self::Partner(name) => write!(f, "{name}"),
             Self::Webhook(name) => write!(f, "{name}"),
+            Self::Mail => f.write_str("failed"),
             Self::Lane(lane) | Self::Observing(lane) => write!(f, "{}", lane.0),
             Self::Rollout(RolloutAlarm::Canary) => f.write_str("canary"),
             Self::Rollout(RolloutAlarm::Checkpoints) => f.write_str("checkpoints"),
@@ -398,7 +411,7 @@ impl FromStr for AlarmKey {
         let invalid = || {
             let reason = "expected exit:<container>, alone:<container>, drift:<chart>, node:<id>, clock:<id>, disk:<id>, archive:<id>, \
                        lane:<id>, lost:<count>, security:<kind>, list:<name>, algorithm:<id>, observe:<lane>, rollout:canary, \
-                       backup:<kind>, \
+                       backup:<kind>, mail:failed, \
                        rollout:checkpoints, witness:<name>, partner:<name>, webhook:<name>, revocation:<id>, radiation:<container>, \
                        late:<container>, manifest:<container>, storage:<container>, transit:<container>, collector:<container>, \
                        scan:<container>, scanner:<name>, record:<scanner>, refused:<terminal>, undelivered:<terminal>, \
@@ -458,6 +471,7 @@ impl FromStr for AlarmKey {
             Some(("list", name)) => name.parse().map(Self::List),
             Some(("witness", name)) => name.parse().map(Self::Witness),
             Some(("webhook", name)) => name.parse().map(Self::Webhook),
+            Some(("mail", "failed")) => Ok(Self::Mail),
             Some(("partner", name)) => name.parse().map(Self::Partner),
             Some(("image-review", kind)) => {
                 let alarm = ReviewAlarm::ALL.into_iter().find(|alarm| alarm.as_str() == kind);

@@ -4,6 +4,7 @@ pub mod alarm;
 pub(crate) mod alarm_causes;
 pub mod drill;
 pub mod job;
+pub mod mail;
 pub mod message;
 pub mod placement;
 pub mod readiness;

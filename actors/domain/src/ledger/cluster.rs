@@ -102,6 +102,7 @@ impl Ledger {
             ClusterCommand::ExpirePersonalData { records } => self.erase_personal_data(records.clone(), String::new()),
             ClusterCommand::AdvanceWebhooks { progress } => self.advance_webhooks(progress),
             ClusterCommand::SuspendWebhook { name, run } => self.suspend_webhook(name, *run),
+            ClusterCommand::RecordMailSent { recipients, totals } => self.record_mail_sent(recipients, totals),
             ClusterCommand::CompareShadow { run, comparisons } => self.record_shadow_comparisons(*run, comparisons),
             ClusterCommand::RecordFairness { policy, check } => self.record_fairness(*policy, *check),
             ClusterCommand::AssessCanary {

@@ -47,7 +47,7 @@ impl Ledger {
             |alarm: &Alarm| alarm.returned_at.is_none() && alarm.acknowledged.is_none() && !alarm.is_shelved(now);
         // The alarms listed below do not block a drill. Security alarms do not reduce fault tolerance, and a drill that
         // forges detector readings raises one itself. Alarms about radiation, late information, image reviews and
-        // overdue containers concern the cargo rather than the cluster. Webhook alarms concern another system.
+        // overdue containers concern the cargo rather than the cluster. Webhooks and e-mail concern another system.
         let mut blocking = self.alarms.iter().filter(|(key, _)| {
             !matches!(
                 key,
@@ -62,6 +62,7 @@ impl Ledger {
                     | AlarmKey::Manifest(_)
                     | AlarmKey::Storage(_)
                     | AlarmKey::Webhook(_)
+                    | AlarmKey::Mail
             )
         });
         if let Some((key, _)) = blocking.find(|(_, alarm)| is_open(alarm)) {

@@ -173,6 +173,9 @@ impl Ledger {
             ExternalBody::ImageReview(command) => self.decide_image_review(principal, command),
             ExternalBody::Scan(command) => self.decide_scan(principal, command),
             ExternalBody::Webhook { name, command } => self.decide_webhook(name, command),
+            ExternalBody::ConfigureMail { settings, recipients } => {
+                Decision::event(Event::MailConfigured { settings, recipients })
+            }
         }
     }
 

@@ -249,6 +249,7 @@ impl Ledger {
     }
 
     pub(super) fn unfreeze(&mut self, position: LogPosition) {
+        self.resume_mail();
         self.alarms.remove(&AlarmKey::Recovery(RecoveryAlarm::Frozen));
         for (name, webhook) in self.webhooks.by_name.clone() {
             if webhook.suspended == Some(Suspension::Restored) {

@@ -422,7 +422,7 @@ fn events() -> Vec<Event> {
             inspection,
             pass: PassNo(2),
             evidence: vec![radiation_evidence(11)],
-            image: Default::default(),
+            fingerprints: Default::default(),
             completes_pass: true,
         },
         Event::Aborted {
@@ -936,6 +936,7 @@ fn external_body(index: usize) -> Option<(&'static str, ExternalBody)> {
         ExternalBody::Scan(_) => unreachable!("pinned in scans.rs"),
         ExternalBody::Rollout(_) => unreachable!("pinned in rollout.rs"),
         ExternalBody::Webhook { .. } => unreachable!("pinned in webhooks.rs"),
+        ExternalBody::ConfigureMail { .. } => unreachable!("pinned in mail.rs"),
     };
     Some((name, body))
 }
@@ -1084,6 +1085,7 @@ fn cluster_command(index: usize) -> Option<(&'static str, ClusterCommand)> {
         | ClusterCommand::SetDrawKey { .. }
         | ClusterCommand::ChargeShare { .. }
         | ClusterCommand::ExpirePersonalData { .. } => unreachable!("pinned in selection.rs"),
+        ClusterCommand::RecordMailSent { .. } => unreachable!("pinned in mail.rs"),
         ClusterCommand::AdvanceWebhooks { .. } | ClusterCommand::SuspendWebhook { .. } => {
             unreachable!("pinned in webhooks.rs")
         }

@@ -16,6 +16,8 @@ mod goods_decisions;
 mod goods_text;
 mod growth;
 mod history;
+mod mail;
+mod office;
 mod properties;
 mod replay;
 mod rollout;

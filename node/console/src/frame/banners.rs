@@ -194,6 +194,7 @@ pub(crate) fn remedy(alarm: &pb::Alarm) -> String {
         "list" => say!("remedy-list"),
         "partner" => say!("remedy-partner"),
         "webhook" => say!("remedy-webhook"),
+        "mail" => say!("remedy-mail"),
         "witness" => say!("remedy-witness"),
         "revocation" => say!("remedy-revocation"),
         "algorithm" => say!("remedy-algorithm"),

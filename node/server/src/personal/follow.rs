@@ -299,6 +299,10 @@ pub(crate) fn store_changes_for(event: &Event) -> Vec<Change> {
             (WebhookChange::Removed, None) => vec![Change::Ended(format!("webhook/{name}"))],
             _ => Vec::new(),
         },
+        Event::MailConfigured { settings, .. } => match settings {
+            Some(record) => vec![owned_record(*record, "mail".to_owned(), None)],
+            None => vec![Change::Ended("mail".to_owned())],
+        },
         Event::DrawKeySet { secret, .. } => vec![owned_record(*secret, "draw".to_owned(), None)],
         Event::PersonalDataErased { records, .. } => records.iter().map(|(_, id)| Change::Erased(*id)).collect(),
         _ => Vec::new(),

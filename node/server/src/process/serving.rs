@@ -28,6 +28,7 @@ use portcullis_proto::v1::job_service_server::JobServiceServer;
 use portcullis_proto::v1::lane_service_server::LaneServiceServer;
 use portcullis_proto::v1::log_service_server::LogServiceServer;
 use portcullis_proto::v1::login_service_server::LoginServiceServer;
+use portcullis_proto::v1::mail_service_server::MailServiceServer;
 use portcullis_proto::v1::pilot_service_server::PilotServiceServer;
 use portcullis_proto::v1::policy_service_server::PolicyServiceServer;
 use portcullis_proto::v1::practice_service_server::PracticeServiceServer;
@@ -42,6 +43,7 @@ use portcullis_proto::v1::scanner_gateway_service_server::ScannerGatewayServiceS
 use portcullis_proto::v1::search_service_server::SearchServiceServer;
 use portcullis_proto::v1::sharing_service_server::SharingServiceServer;
 use portcullis_proto::v1::targeting_service_server::TargetingServiceServer;
+use portcullis_proto::v1::terminal_service_server::TerminalServiceServer;
 use portcullis_proto::v1::upload_service_server::UploadServiceServer;
 use portcullis_proto::v1::user_service_server::UserServiceServer;
 use portcullis_proto::v1::visit_service_server::VisitServiceServer;
@@ -147,6 +149,7 @@ pub(super) fn serve(
         .add_service(public_service!(SearchServiceServer))
         .add_service(public_service!(SharingServiceServer))
         .add_service(public_service!(TargetingServiceServer))
+        .add_service(public_service!(TerminalServiceServer))
         .add_service(public_service!(VisitServiceServer))
         .add_service(public_service!(WatchlistServiceServer))
         .add_service(public_service!(ExaminationServiceServer))
@@ -155,6 +158,7 @@ pub(super) fn serve(
         .add_service(public_service!(UploadServiceServer))
         .add_service(public_service!(CaseworkServiceServer))
         .add_service(public_service!(WebhookServiceServer))
+        .add_service(public_service!(MailServiceServer))
         .add_service(public_service!(PracticeServiceServer))
         .add_service(public_service!(PrivacyServiceServer))
         .add_service(PersonalRecordsServer::new(ReplicaService(handlers.personal_data())))
@@ -250,13 +254,14 @@ const LOCAL_SERVICES: [&str; 7] = [
     VisitServiceServer::<GrpcServices>::NAME,
 ];
 /// Services that depend on a quorum. The empty name is the node's overall status.
-const QUORUM_SERVICES: [&str; 26] = [
+const QUORUM_SERVICES: [&str; 28] = [
     "",
     AccessServiceServer::<GrpcServices>::NAME,
     AlarmServiceServer::<GrpcServices>::NAME,
     AuditServiceServer::<GrpcServices>::NAME,
     CaseworkServiceServer::<GrpcServices>::NAME,
     DocumentServiceServer::<GrpcServices>::NAME,
+    TerminalServiceServer::<GrpcServices>::NAME,
     DrillServiceServer::<GrpcServices>::NAME,
     ExaminationServiceServer::<GrpcServices>::NAME,
     InspectionServiceServer::<GrpcServices>::NAME,
@@ -277,6 +282,7 @@ const QUORUM_SERVICES: [&str; 26] = [
     UploadServiceServer::<GrpcServices>::NAME,
     WatchlistServiceServer::<GrpcServices>::NAME,
     WebhookServiceServer::<GrpcServices>::NAME,
+    MailServiceServer::<GrpcServices>::NAME,
 ];
 
 const READINESS_POLL_INTERVAL: Duration = Duration::from_millis(100);

@@ -49,6 +49,8 @@ pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Detail
             until_ms: until.0,
             reason: alarm_text(alarm, reason),
         }),
+        Event::MailConfigured { recipients, .. } => Details::MailConfigured(crate::mail::encode_event(recipients)),
+        Event::MailSent { recipients, .. } => Details::MailSent(crate::mail::encode_event(recipients)),
         events_outside!(Alarm) => return None,
     })
 }

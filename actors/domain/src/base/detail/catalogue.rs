@@ -20,7 +20,7 @@ macro_rules! embedded {
 }
 
 static ENGLISH: LazyLock<Catalogue> = embedded!("en":
-    "bills", "checks", "control", "detectors", "devices", "documents", "goods", "indicators", "lists", "manifests", "matches",
+    "bills", "checks", "control", "detectors", "devices", "documents", "goods", "indicators", "lists", "mail", "manifests", "matches",
     "node", "passes", "releases", "tables", "vehicles", "visits"
 );
 pub(super) static LEGACY: LazyLock<Catalogue> =

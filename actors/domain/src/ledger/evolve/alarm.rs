@@ -46,6 +46,8 @@ impl Ledger {
                     self.alarms.shelve(&alarm, until, response);
                 }
             }
+            Event::MailConfigured { settings, recipients } => self.evolve_mail_settings(settings, &recipients),
+            Event::MailSent { recipients, totals } => self.evolve_mail_sent(position.at, &recipients, &totals),
             events_outside!(Alarm) => {}
         }
     }

@@ -35,6 +35,7 @@ impl Ledger {
             let sampling_secret = self.draw_key().map(|key| key.secret);
             let is_sharing_secret = self.shares().any(|(_, share)| share.terms.secret == *record);
             if is_sharing_secret
+                || self.mail_outbox().is_some_and(|outbox| outbox.settings == *record)
                 || sampling_secret == Some(*record)
                 || self.watch_lists().any(|watch_list| watch_list.list.record == *record)
             {

@@ -182,6 +182,13 @@ pub enum ClusterCommand {
         /// The records.
         records: Vec<Record>,
     },
+    /// Records that the mail server accepted messages about urgent alarms.
+    RecordMailSent {
+        /// The ids of the recipients.
+        recipients: Vec<u64>,
+        /// Their new cursor: the number of alarms of each kind since e-mail was turned on.
+        totals: Vec<(String, u64)>,
+    },
     /// Commits the cursors of webhooks.
     AdvanceWebhooks {
         /// The progress of each webhook whose cursor has advanced.
@@ -284,6 +291,7 @@ canonical!(enum ClusterCommand {
     48 => ExpireHouseBills { inspection },
     26 => RecordFairness { policy, check },
     20 => AdvanceWebhooks { progress }, 21 => SuspendWebhook { name, run },
+    75 => RecordMailSent { recipients, totals },
     22 => ChargeShare { share, secret, rotations, identifiers },
     16 => CompareShadow { run, comparisons }, 17 => AssessCanary { run, inspection, pass, evidence },
     27 => ReanalyseScan { inspection, scan, analysis }, 28 => LapseVisit { inspection },

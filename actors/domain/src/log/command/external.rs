@@ -372,6 +372,13 @@ pub enum ExternalBody {
     },
     /// A command from an image analyst.
     ImageReview(super::ImageReviewCommand),
+    /// Replaces the e-mail settings.
+    ConfigureMail {
+        /// The commitment to the settings, or `None` to turn e-mail off.
+        settings: Option<Digest>,
+        /// The id of each address in the settings.
+        recipients: Vec<u64>,
+    },
 }
 
 canonical!(enum ExternalBody {
@@ -392,6 +399,7 @@ canonical!(enum ExternalBody {
     38 => BindAccount { name, account, reason }, 39 => AuthorizeRemoval { inspection, reason }, 40 => SetCopies { copies, reason },
     61 => User(command),
     47 => Webhook { name, command },
+    75 => ConfigureMail { settings, recipients },
     62 => Job(change),
     49 => RetireLogKey { lost, reason },
     58 => AddStandby { wanted, above, incarnation, address },

@@ -71,3 +71,14 @@ fn every_alarm_is_listed_with_its_priority_and_remedy() {
     }
     page.check();
 }
+
+#[test]
+fn exactly_the_alarms_of_priority_1_are_mailed() {
+    for key in samples() {
+        let alarm = pb::Alarm {
+            name: key.to_string(),
+            ..pb::Alarm::default()
+        };
+        assert_eq!(key.is_urgent(), priority_level(&alarm) == 1, "{key}");
+    }
+}

@@ -1,0 +1,34 @@
+## E-mail about urgent alarms
+
+event-mail_configured = E-Mail-Einstellungen geändert
+event-mail_sent = Dringende Alarme per E-Mail gesendet
+remedy-mail = Verständigen Sie die Administration, und beobachten Sie die Alarme hier, bis der Versand wieder funktioniert.
+mail-title = Dringende Alarme per E-Mail
+mail-about = Die Nachrichten nennen auf Englisch Art, Anzahl und Zeit der Alarme mit Priorität 1, aber keine Container, Personen oder Gründe.
+mail-is-on = E-Mail ist eingeschaltet
+mail-is-off = E-Mail ist ausgeschaltet
+mail-recipient = Empfänger
+mail-pending = Ausstehende Alarme
+mail-last-sent = Letzter Alarm gesendet
+mail-test = Testnachricht senden
+mail-tested = Der Mailserver hat für jeden Empfänger eine Testnachricht angenommen. Prüfen Sie, ob sie ankommt.
+mail-test-failed = Der Test ist fehlgeschlagen. { $causes }
+mail-turn-off = E-Mail ausschalten
+mail-turn-off-means = Die Einstellungen werden entfernt. Ausstehende Alarme werden nicht mehr gesendet.
+mail-turn-off-confirm = Jetzt ausschalten
+mail-settings = Einstellungen
+mail-recipients = Empfänger (bis zu 20 Adressen, eine pro Zeile)
+mail-sender = Absenderadresse
+mail-sender-name = Absendername (optional)
+mail-host = Mailserver
+mail-port = Port
+mail-encryption = Verschlüsselung
+mail-starttls = STARTTLS (meist Port 587)
+mail-tls = TLS (meist Port 465)
+mail-user = Benutzername (optional)
+mail-password = Passwort
+mail-password-kept = Ein leeres Feld behält ein gespeichertes Passwort bei. Geben Sie es erneut ein, wenn Sie Server, Port, Verschlüsselung, CA oder Benutzer ändern.
+mail-authorities = CA-Zertifikat als PEM-Text (nur wenn der Server eine eigene CA nutzt)
+mail-console-url = Adresse der Konsole für den Link in den Nachrichten
+mail-save = Speichern
+mail-saved = Gespeichert. Senden Sie jetzt eine Testnachricht.

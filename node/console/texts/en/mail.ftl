@@ -1,0 +1,34 @@
+## E-mail about urgent alarms
+
+event-mail_configured = E-mail settings changed
+event-mail_sent = Urgent alarms sent by e-mail
+remedy-mail = Tell an administrator, and watch the alarms here until e-mail works again.
+mail-title = Urgent alarms by e-mail
+mail-about = Messages give the kind, number and time of priority 1 alarms. They name no container, person or reason.
+mail-is-on = E-mail is on
+mail-is-off = E-mail is off
+mail-recipient = Recipient
+mail-pending = Alarms to send
+mail-last-sent = Last alarm sent
+mail-test = Send a test message
+mail-tested = The mail server accepted a test message for every recipient. Check that it arrives.
+mail-test-failed = The test failed. { $causes }
+mail-turn-off = Turn off e-mail
+mail-turn-off-means = This removes the settings. Alarms that are still waiting will not be sent.
+mail-turn-off-confirm = Turn off now
+mail-settings = Settings
+mail-recipients = Recipients (up to 20 addresses, one per line)
+mail-sender = Sender's address
+mail-sender-name = Sender's name (optional)
+mail-host = Mail server
+mail-port = Port
+mail-encryption = Encryption
+mail-starttls = STARTTLS (usually port 587)
+mail-tls = TLS (usually port 465)
+mail-user = User name (optional)
+mail-password = Password
+mail-password-kept = Leave the password empty to keep a saved one. Enter it again if you change the server, port, encryption, CA or user.
+mail-authorities = CA certificate as PEM text (only if the server uses a private CA)
+mail-console-url = Console's address, for the link in messages
+mail-save = Save
+mail-saved = Saved. Now send a test message.

@@ -1,0 +1,157 @@
+//! E-mail about urgent alarms. The leader drains the ledger's outbox, commits each recipient's cursor, and raises an
+//! alarm while delivery fails. `docs/adr/webhooks.md` explains the design.
+
+mod message;
+mod schedule;
+mod settings;
+mod smtp;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use jiff::tz::TimeZone;
+use portcullis_consensus::{Consensus, Consistency};
+use portcullis_domain::alarm::AlarmKey;
+use portcullis_domain::command::{ClusterCommand, CommandBody};
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
+use portcullis_domain::ledger::Ledger;
+use portcullis_domain::mail::Outbox;
+use tokio::time::{Instant, sleep};
+use tokio_util::sync::CancellationToken;
+
+use self::message::Content;
+use self::schedule::Schedule;
+pub(crate) use self::settings::{load_settings, validate_settings};
+use crate::actor_ports::command_without_timestamp;
+use crate::personal::PersonalData;
+use crate::tasks::{Tasks, supervise, while_leader};
+
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Spawns the task that sends e-mail while this node is the leader.
+pub(crate) fn start(
+    consensus: &Consensus,
+    personal: &PersonalData,
+    time_zone: &str,
+    tasks: &Tasks,
+    stop: &CancellationToken,
+) {
+    let (consensus, personal) = (consensus.clone(), personal.clone());
+    let zone = TimeZone::get(time_zone).unwrap_or(TimeZone::UTC);
+    supervise!(tasks, "mail", stop, [consensus, personal, zone], async move {
+        let (consensus, personal, zone) = (&consensus, &personal, &zone);
+        let work = |term_ended: CancellationToken| async move {
+            let term = Box::pin(run_term(consensus, personal, zone));
+            term_ended.run_until_cancelled(term).await;
+        };
+        while_leader(consensus.node(), consensus.leadership(), &stop, work).await;
+    });
+}
+
+async fn run_term(consensus: &Consensus, personal: &PersonalData, zone: &TimeZone) {
+    // Schedules are keyed by the recipient's position, and start afresh with new settings.
+    let (mut settings, mut schedules) = (None, BTreeMap::<usize, Schedule>::new());
+    loop {
+        sleep(POLL_INTERVAL).await;
+        // A restored ledger suspends its outbox only with the new cluster's first entry.
+        let (is_restoring, outbox) =
+            consensus.with_ledger(|ledger| (ledger.former_cluster().is_some(), ledger.mail_outbox().cloned()));
+        let current = outbox.as_ref().map(|outbox| outbox.settings);
+        if std::mem::replace(&mut settings, current) != current {
+            schedules.clear();
+        }
+        if is_restoring || outbox.as_ref().is_some_and(|outbox| outbox.suspended) {
+            continue;
+        }
+        propose(
+            consensus,
+            consensus.with_ledger(|ledger| alarm_changes(ledger, &schedules)),
+        )
+        .await;
+        let Some(outbox) = outbox else { continue };
+        let mut due = Vec::new();
+        for (index, recipient) in outbox.recipients.iter().enumerate() {
+            let pending = outbox.pending(recipient);
+            if schedules.entry(index).or_default().poll(&pending, Instant::now()) {
+                due.push((index, Content::alarms(&pending, zone)));
+            }
+        }
+        // The lease read stops a deposed leader, whose settings may be outdated.
+        if due.is_empty() || consensus.read(Consistency::Lease).await.is_err() {
+            continue;
+        }
+        let mut recipients = Vec::new();
+        for (index, result) in send(personal, &outbox, &due, None).await {
+            let (recipient, schedule) = (&outbox.recipients[index], schedules.entry(index).or_default());
+            match result {
+                Ok(()) => {
+                    schedule.record_success(&outbox.pending(recipient), Instant::now());
+                    recipients.push(recipient.id);
+                }
+                Err(cause) => schedule.record_failure(cause, Instant::now()),
+            }
+        }
+        if !recipients.is_empty() {
+            // If this is not committed, the alarms stay pending and are sent again.
+            let totals = outbox.totals();
+            propose(consensus, vec![ClusterCommand::RecordMailSent { recipients, totals }]).await;
+        }
+    }
+}
+
+async fn propose(consensus: &Consensus, commands: Vec<ClusterCommand>) {
+    if !commands.is_empty() {
+        let wrap = |command| command_without_timestamp(CommandBody::Cluster(command), String::new());
+        consensus.propose(commands.into_iter().map(wrap).collect()).await;
+    }
+}
+
+/// Returns the commands that make the alarm show the current cause. An earlier leader's alarm stays until every
+/// recipient has been sent a message or has nothing pending.
+fn alarm_changes(ledger: &Ledger, schedules: &BTreeMap<usize, Schedule>) -> Vec<ClusterCommand> {
+    let (alarms, key) = (ledger.alarms(), AlarmKey::Mail);
+    let raised = alarms.get(&key).filter(|alarm| alarm.returned_at.is_none());
+    let clear = raised.map(|_| ClusterCommand::ClearAlarm { alarm: key.clone() });
+    let has_recovered = |outbox: &Outbox| {
+        outbox.recipients.iter().enumerate().all(|(index, recipient)| {
+            outbox.pending(recipient).is_empty() || schedules.get(&index).is_some_and(Schedule::is_delivering)
+        })
+    };
+    let Some(cause) = schedules.values().find_map(Schedule::lasting_failure) else {
+        return Vec::from_iter(clear.filter(|_| ledger.mail_outbox().is_none_or(has_recovered)));
+    };
+    if raised.map_or(alarms.is_full(), |alarm| alarm.has_cause(cause)) {
+        return Vec::new();
+    }
+    let raise = ClusterCommand::raise_alarm(key, detail!("mail-failed", cause = cause.clone()));
+    clear.into_iter().chain([raise]).collect()
+}
+
+/// Sends each message to the recipient at its position, and returns the result for each position.
+async fn send(
+    personal: &PersonalData,
+    outbox: &Outbox,
+    messages: &[(usize, Content)],
+    deadline: Option<Instant>,
+) -> Vec<(usize, Result<(), Detail>)> {
+    let results = match load_settings(personal, outbox).await {
+        Ok(settings) => Box::pin(smtp::send_all(&settings, messages, deadline)).await,
+        Err(cause) => vec![Err(cause); messages.len()],
+    };
+    messages.iter().map(|(index, _)| *index).zip(results).collect()
+}
+
+/// Sends a test message to every recipient, and returns the causes of any failures.
+pub(crate) async fn send_test(personal: &PersonalData, outbox: Option<&Outbox>, deadline: Instant) -> Vec<Detail> {
+    let outbox = match outbox {
+        None => return vec![detail!("mail-off")],
+        Some(outbox) if outbox.suspended => return vec![detail!("mail-suspended")],
+        Some(outbox) => outbox,
+    };
+    let messages = Vec::from_iter((0..outbox.recipients.len()).map(|index| (index, Content::test())));
+    let results = send(personal, outbox, &messages, Some(deadline)).await;
+    let mut causes = Vec::from_iter(results.into_iter().filter_map(|(_, result)| result.err()));
+    causes.dedup();
+    causes
+}
