@@ -79,10 +79,15 @@ pub(crate) struct Settings {
     pub(crate) document_folder: Option<PathBuf>,
     /// The URL of the backup destination.
     pub(crate) backup_to: String,
+    /// Whether the first policy scans only ordered containers.
+    #[serde(default)]
+    pub(crate) scans_listed: bool,
     /// The first administrator, such as `person/ana`.
     pub(crate) admin: String,
     /// Roles that are yet to be granted to `admin`.
     pub(crate) pending_roles: Vec<String>,
+    /// The office's name, until the cluster has stored it.
+    pub(crate) pending_office: Option<String>,
     /// Paths of the user-supplied web certificate and its key.
     pub(crate) certificate: Option<(PathBuf, PathBuf)>,
     /// The addresses of the other nodes when `setup` last ran.

@@ -102,6 +102,7 @@ async fn show(api: ApiClient, frame: Frame, inspection: u64, fields: &Fields, re
         @if case.visit.is_some() { a href="#visit" { (say!("visit-title")) } }
         @if case.explanation.is_some() { a href="#why" { (say!("score-breakdown")) } }
         @if !scans.is_empty() { a href=(format!("/case/{inspection}/compare")) { (say!("compare-title")) } }
+        @if case.stage() != pb::Stage::Closed && case.exercise.is_none() { a href=(format!("/case/{inspection}/slip")) { (say!("slip-link")) } }
         button.link #print type="button" hidden { (say!("print-record")) }
     };
     let watchlist_hits = match gate::has_condition(case, "watchlist_hit") {

@@ -6,7 +6,7 @@ mod navigation;
 
 use axum::extract::{FromRef, FromRequestParts, Query};
 use axum::http::request::Parts;
-use axum::http::{Method, StatusCode, Uri};
+use axum::http::{Extensions, HeaderMap, Method, StatusCode, Uri};
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{DOCTYPE, Markup, html};
 use portcullis_proto::v1 as pb;
@@ -16,11 +16,12 @@ pub(crate) use self::banners::{alarm_description, kind_and_subject, priority_bad
 pub(crate) use self::navigation::View;
 use crate::Backend;
 use crate::api_client::{ApiClient, is_outcome_unknown};
+use crate::browser::{cookie, is_encrypted, set_cookie_header};
 use crate::form::Fields;
 use crate::formatting::{
     capitalize, day, format_number, person_name, time_element, time_of_day_with_seconds, zone_name,
 };
-use crate::language::{Language, language, phrase, say, translate_code};
+use crate::language::{Language, language, phrase, safe_redirect_path, say, translate_code};
 
 /// The style sheet of all pages.
 pub(crate) const STYLE: &str = concat!(
@@ -31,14 +32,19 @@ pub(crate) const STYLE: &str = concat!(
     include_str!("../assets/today.css"),
     include_str!("../assets/viewer.css"),
     include_str!("../assets/station.css"),
+    include_str!("../assets/gatehouse.css"),
 );
 
 const STATUS_METHOD: &str = "ClusterService/GetStatus";
+/// The pages of a gate guard, who may not read the cluster status.
+const GUARD_PATHS: [&str; 6] = ["/gate", "/gate/exit", "/live/gate", "/me", "/help", "/live/frame"];
+/// Holds the address to open after logging in.
+pub(crate) const RETURN_COOKIE: &str = "portcullis-return";
 /// The page for lifting a recovery freeze.
 pub(crate) const RECOVERY_PATH: &str = "/recovery";
 
-/// Builds a substitute status for users from agencies other than customs, such as the police, who may not call
-/// `GetStatus`. Their roles were introduced in cluster version 4, so the cluster has at least that version.
+/// Builds a substitute status for guards and for other agencies, such as the police, who may not call
+/// `GetStatus`. Their roles were introduced in cluster version 4 or later, so the cluster has at least version 4.
 async fn agency_status(api: &ApiClient, observe_only_lanes: Vec<u32>) -> pb::GetStatusResponse {
     let recovery = api.recovery().get_recovery(pb::GetRecoveryRequest::default()).await;
     pb::GetStatusResponse {
@@ -67,7 +73,9 @@ pub(crate) struct Frame {
     pub(crate) recovery_codes_left: Option<u32>,
     /// The API methods that the user may call.
     permitted_methods: Vec<String>,
-    can_log_out: bool,
+    pub(crate) can_log_out: bool,
+    /// Empty if none is set.
+    pub(crate) office_name: String,
     pub(crate) status: pb::GetStatusResponse,
     alarms: Vec<pb::Alarm>,
     /// The request path.
@@ -87,14 +95,15 @@ impl Frame {
             return Err(Redirect::to("/login").into_response());
         }
         let may_call = |method: &str| login.methods.iter().any(|permitted| permitted == method);
-        let status = match may_call("TargetingService/ListHolds") && !may_call(STATUS_METHOD) {
+        let is_guard_page = may_call("TerminalService/GetInstruction") && GUARD_PATHS.contains(&request.uri.path());
+        let status = match (is_guard_page || may_call("TargetingService/ListHolds")) && !may_call(STATUS_METHOD) {
             true => agency_status(api, login.observe_only_lanes).await,
             false => {
                 let status = api.cluster().get_status(pb::GetStatusRequest {}).await;
                 status.map_err(|status| load_error_page(&status))?.into_inner()
             }
         };
-        crate::language::set_time_zone(&status.time_zone);
+        crate::language::set_time_zone(&login.time_zone);
         // Version 1 clusters have no alarms, and some roles may not list them.
         let mut alarms = Vec::new();
         if may_call("AlarmService/ListAlarms") {
@@ -118,6 +127,7 @@ impl Frame {
             aliases: login.same_person,
             recovery_codes_left: login.recovery_codes_left,
             permitted_methods: login.methods,
+            office_name: login.office_name,
             can_log_out: login.ends_at_ms > 0,
             status,
             alarms,
@@ -350,12 +360,17 @@ where
     }
 }
 
-/// Redirects to the start page for the user's roles.
-pub(crate) async fn home(api: ApiClient) -> Redirect {
+/// Redirects to the page that asked for a login, or else to the start page for the user's roles.
+pub(crate) async fn home(api: ApiClient, extensions: Extensions, headers: HeaderMap) -> Response {
+    if let Some(address) = cookie(&headers, RETURN_COOKIE) {
+        let deletion = set_cookie_header(RETURN_COOKIE, "", is_encrypted(&extensions));
+        return ([deletion], Redirect::to(safe_redirect_path(address))).into_response();
+    }
     let login = api.without_retries().login().get_login(pb::GetLoginRequest {}).await;
     Redirect::to(navigation::home_path(
         &login.map(|login| login.into_inner().methods).unwrap_or_default(),
     ))
+    .into_response()
 }
 
 /// Serves the frame's live fragments, for pages without live content of their own.
@@ -438,7 +453,7 @@ fn shortcuts_dialog(view: View) -> Markup {
 }
 
 /// Wraps `content` in an HTML document.
-fn html_document(title: &str, live_url: &str, content: &Markup) -> Markup {
+pub(crate) fn html_document(title: &str, live_url: &str, content: &Markup) -> Markup {
     html! {
         (DOCTYPE)
         html lang=(language().code()) {

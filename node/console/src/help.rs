@@ -25,6 +25,7 @@ fn content(frame: &Frame) -> Markup {
         ),
         ("TargetingService/PlaceHold", "/targeting", say!("help-holding")),
         ("AlarmService/AcknowledgeAlarm", "/alarms", say!("help-alarms")),
+        ("TerminalService/GetInstruction", "/gate", say!("help-gate")),
         ("SearchService/SearchInspections", "/search", say!("help-searching")),
     ];
     html! {

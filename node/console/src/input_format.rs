@@ -89,6 +89,26 @@ pub(crate) fn is_digits(text: &str) -> bool {
     !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit())
 }
 
+/// Checks a container number in any case or spacing. Returns `None` unless it has four letters and seven digits.
+pub(crate) fn has_valid_check_digit(container: &str) -> Option<bool> {
+    let characters = container.bytes().filter(|byte| !b" -/".contains(byte));
+    let number = Vec::from_iter(characters.map(|byte| byte.to_ascii_uppercase()));
+    let is_standard = number.len() == 11
+        && number[..4].iter().all(u8::is_ascii_uppercase)
+        && number[4..].iter().all(u8::is_ascii_digit);
+    is_standard.then(|| check_digit(&number[..10]) == u32::from(number[10] - b'0'))
+}
+
+/// Computes the ISO 6346 check digit. Letter values start at 10 and skip multiples of 11.
+fn check_digit(number: &[u8]) -> u32 {
+    let value = |byte: u8| match byte {
+        b'0'..=b'9' => u32::from(byte - b'0'),
+        _ => u32::from(byte - b'A') + 10 + u32::from(byte - b'A').div_ceil(10),
+    };
+    let sum: u32 = (0..).zip(number).map(|(position, byte)| value(*byte) << position).sum();
+    sum % 11 % 10
+}
+
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;

@@ -86,6 +86,7 @@ pub(crate) fn role_label(role: pb::Role) -> String {
         pb::Role::PrivacyOfficer => say!("role-privacy-officer"),
         pb::Role::FoodSafety => say!("role-food-safety"),
         pb::Role::Police => say!("role-police"),
+        pb::Role::Guard => say!("role-guard"),
         pb::Role::Clerk => say!("role-clerk"),
         pb::Role::ImageAnalyst => say!("role-image-analyst"),
         pb::Role::Unspecified => String::new(),

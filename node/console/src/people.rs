@@ -45,11 +45,27 @@ pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
                         header { h2 { (say!("people-invite")) } }
                         (invite_form(&frame, &FormDraft::new(Vec::new())))
                     }
+                    @if frame.status.cluster_version >= 7 { (office_section(&frame)) }
                 }
             }
         }
     };
     frame.page(View::People, &say!("people-title"), "", &content)
+}
+
+fn office_section(frame: &Frame) -> Markup {
+    html! {
+        section.rule #office {
+            header { h2 { (say!("people-office")) } }
+            form.stacked method="post" action=(PAGE_PATH) {
+                (request_id_field())
+                input type="hidden" name="what" value="office";
+                label { span { (say!("people-office-name")) } input name="office" value=(frame.office_name) maxlength="120" required; }
+                (frame.name_field())
+                div.row { button { (say!("people-office-save")) } }
+            }
+        }
+    }
 }
 
 fn roles_for_people() -> impl Iterator<Item = pb::Role> {
@@ -85,6 +101,7 @@ fn invite_form(frame: &Frame, draft: &FormDraft) -> Markup {
             input type="hidden" name="secret" value=(new_secret());
             (draft.text_input("name", &say!("people-name"), 57, true))
             (role_checkboxes(&roles_in(draft, "role")))
+            (draft.text_input("terminal", &say!("people-terminal"), 64, false))
             (frame.name_field())
             div.row { button.go { (say!("people-create-link")) } }
         }
@@ -101,6 +118,7 @@ fn roles_form(frame: &Frame, user: &pb::User) -> Markup {
             input type="hidden" name="name" value=(user.name);
             @for role in &current_roles { input type="hidden" name="held" value=(role.as_str_name()); }
             (role_checkboxes(&current_roles))
+            label { span { (say!("people-terminal")) } input name="terminal" maxlength="64" value=[user.grants.iter().map(|grant| &grant.terminal).min()]; }
             (frame.name_field())
             label { span { (say!("input-reason-for-the-log")) } input name="reason" maxlength=(MAX_REASON_BYTES) required autocomplete="off"; }
             div.row { button { (say!("people-save-roles")) } }
@@ -202,6 +220,7 @@ async fn apply_form(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result
                 context,
                 name,
                 roles,
+                terminal: draft.get("terminal").to_owned(),
                 secret,
                 reason: "invited on the People page".to_owned(),
             };
@@ -229,6 +248,13 @@ async fn apply_form(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result
             .remove_user(pb::RemoveUserRequest { context, name, reason })
             .await
             .map(drop),
+        "office" => {
+            let request = pb::SetOfficeNameRequest {
+                context,
+                name: draft.get("office").to_owned(),
+            };
+            api.casework().set_office_name(request).await.map(drop)
+        }
         "roles" => set_roles(api, frame, draft).await,
         _ => Err(Status::invalid_argument(say!("approvals-unknown"))),
     }
@@ -251,12 +277,15 @@ async fn set_roles(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result<
     }
     let added = Vec::from_iter(new_roles.iter().copied().filter(|role| !old_roles.contains(role)));
     old_roles.retain(|role| !new_roles.contains(role));
-    let request_parts = |role: pb::Role| {
+    if added.is_empty() && old_roles.is_empty() && !draft.get("terminal").is_empty() {
+        return Err(Status::invalid_argument(say!("people-terminal-unused")));
+    }
+    let request_parts = |role: pb::Role, terminal: &str| {
         let id = format!("{}-{}", draft.get("request"), i32::from(role));
         let grant = pb::Grant {
             name: draft.get("name").to_owned(),
             role: role.into(),
-            terminal: String::new(),
+            terminal: terminal.to_owned(),
         };
         (
             frame.request_context(&id, draft.get("officer")),
@@ -266,13 +295,13 @@ async fn set_roles(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result<
     };
     let mut access = AccessServiceClient::new(api.clone());
     for role in added {
-        let (context, grant, reason) = request_parts(role);
+        let (context, grant, reason) = request_parts(role, draft.get("terminal"));
         access
             .grant_role(pb::GrantRoleRequest { context, grant, reason })
             .await?;
     }
     for role in old_roles {
-        let (context, grant, reason) = request_parts(role);
+        let (context, grant, reason) = request_parts(role, "");
         access
             .revoke_role(pb::RevokeRoleRequest { context, grant, reason })
             .await?;

@@ -116,7 +116,7 @@ pub struct GrantArgs {
     /// Name, such as person/ana or system/tos-1.
     name: Name,
     /// Role: viewer, officer, senior-officer, operator, system, device, auditor, analyst, administrator, observer,
-    /// monitor, privacy-officer, image-analyst, food-safety, police, clerk or worker.
+    /// monitor, privacy-officer, image-analyst, food-safety, police, clerk, guard or worker.
     role: Role,
     /// Only at this terminal.
     #[arg(long)]

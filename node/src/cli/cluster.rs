@@ -57,6 +57,15 @@ Examples:
         #[command(flatten)]
         options: RequestOptions,
     },
+    /// Set the office's name, which is printed on slips.
+    SetOffice {
+        /// One line of at most 120 characters.
+        #[arg(long)]
+        name: String,
+        /// Request options.
+        #[command(flatten)]
+        options: RequestOptions,
+    },
     /// Recover lost raw readings and personal data from a backup or from the data directory of a removed node.
     ///
     /// The exit code is 11 if some are still missing afterwards.
@@ -246,6 +255,15 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Cluster
                 json!({ "copies": copies }),
                 &message,
             )
+        }
+        ClusterCommand::SetOffice { name, options } => {
+            let context = build_context(&options, None)?;
+            let request = v1::SetOfficeNameRequest {
+                context: to_proto_context(&context),
+                name,
+            };
+            let applied = cluster.call(&request).await?.applied;
+            print_receipt(output, applied, &context, json!({}), "The office's name is set")
         }
         // Handled before this function is reached: `join` runs a node, and `super::run` dispatches the rest.
         ClusterCommand::Join(_)

@@ -30,6 +30,12 @@ pub struct SetupArgs {
     /// The port's time zone, such as Europe/Berlin; by default this machine's.
     #[arg(long, value_name = "ZONE")]
     pub(crate) time_zone: Option<String>,
+    /// The office's name, which is printed on slips.
+    #[arg(long, value_name = "NAME")]
+    pub(crate) office: Option<String>,
+    /// Whether the office scans all containers, or only those on its lists of scan orders; by default all.
+    #[arg(long, value_name = "all|listed")]
+    pub(crate) scan: Option<String>,
     /// User name of the first administrator; by default admin.
     #[arg(long, value_name = "NAME")]
     pub(crate) admin: Option<String>,
@@ -61,7 +67,7 @@ pub struct SetupArgs {
     /// Only renew the certificates that are due. This also happens automatically.
     #[arg(long, conflicts_with_all = [
         "address", "port", "listen", "scanner_folder", "terminal", "time_zone", "admin", "roles", "backup_to",
-        "certificate", "key", "no_certificate", "allow", "foreground", "document_folder",
+        "certificate", "key", "no_certificate", "allow", "foreground", "document_folder", "scan", "office",
     ])]
     pub(crate) renew: bool,
 }

@@ -1,6 +1,7 @@
 //! `portcullis user`: manages local accounts.
 
 use portcullis_domain::access::{Name, Role};
+use portcullis_domain::id::TerminalId;
 use portcullis_proto::v1;
 use portcullis_wire::access::{decode_role, encode_role};
 use portcullis_wire::context::Context;
@@ -25,9 +26,12 @@ pub enum UserCommand {
         after_help = "Examples:\n  portcullis user add ana --role officer --role image-analyst"
     )]
     Add {
-        /// Role at all terminals, such as officer, senior-officer, image-analyst or administrator. Repeatable.
+        /// Role, such as officer, senior-officer, image-analyst, guard or administrator. Repeatable.
         #[arg(long = "role", value_name = "ROLE", required = true, value_delimiter = ',')]
         roles: Vec<Role>,
+        /// Limit the roles to this terminal.
+        #[arg(long)]
+        terminal: Option<TerminalId>,
         /// The invitation.
         #[command(flatten)]
         invitation: UserInvitationArgs,
@@ -86,12 +90,17 @@ pub struct UserChangeArgs {
 
 pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: UserCommand) -> Result<Exit, Failure> {
     match command {
-        UserCommand::Add { roles, invitation } => {
+        UserCommand::Add {
+            roles,
+            terminal,
+            invitation,
+        } => {
             let (context, secret) = (build_context(&invitation.options, None)?, encode_secret(rand::random()));
             let request = v1::InviteUserRequest {
                 context: to_proto_context(&context),
                 name: invitation.name.to_string(),
                 roles: roles.into_iter().map(|role| i32::from(encode_role(role))).collect(),
+                terminal: terminal.as_ref().map(ToString::to_string).unwrap_or_default(),
                 secret: secret.clone(),
                 reason: invitation.reason.clone(),
             };

@@ -12,6 +12,8 @@ use crate::installation::{
 };
 
 const POLICY: &str = include_str!("../../../cluster-config/policies/x-ray-only.toml");
+const LISTED_ONLY: &str =
+    "\n# Only scan orders, rules, holds and watch lists select containers.\n[selection]\nbudget = 0.0\n";
 const LANE_FILE: &str = "setup-lane.toml";
 const REASON: &str = "--reason=portcullis setup";
 const START_TIMEOUT: Duration = Duration::from_secs(90);
@@ -47,6 +49,9 @@ pub(super) async fn run(installation: &Installation, settings: &mut Settings) ->
         activate_policy(&shell).await?;
     }
     register_scanner(&shell).await?;
+    if let Some(name) = &settings.pending_office {
+        shell.run("cluster set-office", &[&format!("--name={name}")]).await?;
+    }
     // Ignore the exit code: `status` fails while a node is down, but still lists the members.
     let mut status = commands::command_as(installation, settings, ROOT_IDENTITY);
     let status = Box::pin(status.args(["status", "--output=json"]).output()).await?;
@@ -59,6 +64,7 @@ pub(super) async fn run(installation: &Installation, settings: &mut Settings) ->
             .collect();
     }
     settings.provisioned = true;
+    settings.pending_office = None;
     write_gateway_environment(installation, settings)?;
     installation.save_settings(settings)
 }
@@ -72,8 +78,13 @@ async fn activate_policy(shell: &RootShell<'_>) -> anyhow::Result<()> {
     let listed = shell.run("policy ls", &[]).await?;
     let is_initial = |policy: &Value| policy["active"] == true && policy["activation"]["principal"] == "";
     if array_items(&listed["policies"]).iter().any(is_initial) {
-        shell.0.write_config("x-ray-only.toml", POLICY)?;
+        let selection = if shell.1.scans_listed { LISTED_ONLY } else { "" };
+        shell
+            .0
+            .write_config("x-ray-only.toml", &format!("{POLICY}{selection}"))?;
         shell.run("policy activate ./x-ray-only.toml", &[REASON]).await?;
+    } else if shell.1.scans_listed {
+        crate::output::print_stderr("--scan: the cluster keeps its policy; check Policies, Containers to scan");
     }
     Ok(())
 }

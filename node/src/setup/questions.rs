@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, anyhow, bail, ensure};
 use portcullis_config::NodeConfig;
+use portcullis_domain::ledger::Ledger;
 use portcullis_wire::user::parse_user_name;
 use url::Url;
 
@@ -118,6 +119,7 @@ pub(super) fn resolve(
             directory.display()
         );
     }
+    let scans_listed = ask_scan_scope(&mut prompt, args, saved)?;
     let admin = prompt.ask(
         ("--admin", args.admin.as_deref()),
         "User name of the administrator",
@@ -126,6 +128,18 @@ pub(super) fn resolve(
     )?;
     Ok(Settings {
         pending_roles: ask_roles(&mut prompt, args, saved.filter(|saved| saved.admin == admin))?,
+        pending_office: prompt.ask(
+            ("--office", args.office.as_deref()),
+            "Name of the office, for printed slips",
+            saved
+                .and_then(|saved| saved.pending_office.as_deref())
+                .unwrap_or_default(),
+            |name| {
+                (args.office.is_some() || !name.is_empty())
+                    .then(|| parse_office(name.trim()))
+                    .transpose()
+            },
+        )?,
         terminal: resolve_terminal(args, saved)?,
         certificate: match &args.certificate {
             Some(file) => Some((
@@ -144,6 +158,7 @@ pub(super) fn resolve(
         time_zone,
         scanner_folder,
         document_folder,
+        scans_listed,
         backup_to,
         admin,
     })
@@ -211,6 +226,26 @@ fn ask_roles(prompt: &mut Prompt, args: &SetupArgs, saved: Option<&Settings>) ->
     Ok(roles)
 }
 
+/// Returns whether the office scans only listed containers.
+fn ask_scan_scope(prompt: &mut Prompt, args: &SetupArgs, saved: Option<&Settings>) -> anyhow::Result<bool> {
+    let previous = saved.is_some_and(|saved| saved.scans_listed);
+    let scans_listed = prompt.ask(
+        ("--scan", args.scan.as_deref()),
+        "Do you scan all containers, or only listed ones? (all, listed)",
+        if previous { "listed" } else { "all" },
+        |answer| match answer.to_lowercase().as_str() {
+            "all" => Ok(false),
+            "listed" => Ok(true),
+            _ => bail!("expected all or listed"),
+        },
+    )?;
+    ensure!(
+        scans_listed == previous || saved.is_none_or(|saved| !saved.provisioned),
+        "--scan: the policy is already active; change it in the console, under Policies, Containers to scan"
+    );
+    Ok(scans_listed)
+}
+
 fn resolve_terminal(args: &SetupArgs, saved: Option<&Settings>) -> anyhow::Result<String> {
     let previous = saved.map_or("T1", |saved| saved.terminal.as_str());
     let terminal = args
@@ -222,6 +257,15 @@ fn resolve_terminal(args: &SetupArgs, saved: Option<&Settings>) -> anyhow::Resul
         "--terminal: the scanner was registered at {previous}; move it with `portcullis scanner add`"
     );
     Ok(terminal)
+}
+
+fn parse_office(name: &str) -> anyhow::Result<String> {
+    let max = Ledger::OFFICE_NAME_CHARS_MAX;
+    ensure!(
+        Ledger::is_valid_office_name(name),
+        "give one line of 1 to {max} characters"
+    );
+    Ok(name.to_owned())
 }
 
 fn parse_user(text: &str) -> anyhow::Result<String> {

@@ -230,6 +230,21 @@ async fn marks_keys_and_thin_objects_work_in_chromium_and_firefox_with_a_private
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: pilot"]
 async fn one_administrator_and_two_officers_run_a_pilot_from_setup_to_enforcement() {
+    play_pilot("month").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: pilot"]
+async fn an_office_scans_one_container_in_ten_with_a_guard_and_a_broken_scanner() {
+    if ["zbarimg", "pdftoppm"]
+        .into_iter()
+        .all(|program| find_program_or_skip(program).is_some())
+    {
+        play_pilot("listed").await;
+    }
+}
+
+async fn play_pilot(story: &str) {
     let (Some(tools), Some(_)) = (BrowserTools::find().await, find_program_or_skip("certutil")) else {
         return;
     };
@@ -239,9 +254,23 @@ async fn one_administrator_and_two_officers_run_a_pilot_from_setup_to_enforcemen
     let mut command = Command::new(tools.python);
     command
         .args(["-B", script, env!("CARGO_BIN_EXE_portcullis")])
-        .args(["--chromium", &tools.browser, "--scans"])
+        .args(["--story", story, "--chromium", &tools.browser, "--scans"])
         .arg(data.join("scans"))
         .args(find_program_or_skip("firefox-esr").map(|path| format!("--firefox={path}")));
+    assert!(command.status().await.unwrap().success());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: firefox"]
+async fn a_guards_phone_never_shows_a_reason_or_a_stale_go() {
+    let programs = ["certutil", "pdftoppm", "zbarimg"].map(find_program_or_skip);
+    let (Some(tools), [Some(_), Some(_), Some(_)]) = (BrowserTools::find().await, programs) else {
+        return;
+    };
+    take_cluster_slot();
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/support/pilot_gate_test.py");
+    let mut command = Command::new(tools.python);
+    command.args(["-B", script, &tools.browser, env!("CARGO_BIN_EXE_portcullis")]);
     assert!(command.status().await.unwrap().success());
 }
 

@@ -249,6 +249,9 @@ async fn recover_in_the_console(sites: &Sites, stopped: &[&str]) {
     for path in ["/queue", "/targeting", "/alarms", "/live/frame"] {
         assert_contains_all(&get(path).await, &["Releases are frozen."]);
     }
+    let gate_page = format!("/gate?container={ORDINARY}");
+    let gate = async || sites.https(RECOVERY, BEN, &gate_page, &[]).await;
+    assert_contains_all(&gate().await, &["data-signal=\"stop\"", "Wait for customs"]);
     assert_contains_all(&get("/recovery").await, &[stopped, &["Place 5 holds"]].concat());
     let german = sites
         .https(RECOVERY, BEN, "/recovery", &["--header", "Accept-Language: de"])
@@ -281,6 +284,7 @@ async fn recover_in_the_console(sites: &Sites, stopped: &[&str]) {
         &["done=confirmed"],
     );
     assert!(!get("/queue").await.contains("Releases are frozen."));
+    assert_contains_all(&gate().await, &["data-signal=\"go\""]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

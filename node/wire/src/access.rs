@@ -122,6 +122,7 @@ pub fn encode_role(role: Role) -> pb::Role {
         Role::Police => pb::Role::Police,
         Role::ImageAnalyst => pb::Role::ImageAnalyst,
         Role::Clerk => pb::Role::Clerk,
+        Role::Guard => pb::Role::Guard,
     }
 }
 

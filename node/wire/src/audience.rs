@@ -575,7 +575,8 @@ mod tests {
                 "food-safety",
                 "police",
                 "image-analyst",
-                "clerk"
+                "clerk",
+                "guard"
             ]
         );
     }

@@ -71,6 +71,15 @@ pub fn decode_safety_instruction(request: pb::SetSafetyInstructionRequest) -> Re
     Ok(decode_context(request.context)?.command(ExternalBody::Targeting(command)))
 }
 
+/// Decodes a request to set the office's name.
+///
+/// # Errors
+/// Fails if the request context is invalid.
+pub fn decode_office_name(request: pb::SetOfficeNameRequest) -> Result<ExternalCommand, InvalidField> {
+    let command = TargetingCommand::SetOfficeName(request.name.trim().to_owned());
+    Ok(decode_context(request.context)?.command(ExternalBody::Targeting(command)))
+}
+
 /// Encodes a note. `text` comes from the personal data store.
 pub fn encode_note(note: &Note, text: String) -> pb::CaseNote {
     pb::CaseNote {

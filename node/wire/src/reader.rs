@@ -22,14 +22,14 @@ use crate::audience::{Audience, WITHHELD_TEXT};
 use crate::inspection::{InspectionView, encode_status_headline, encode_with_policy};
 
 /// The non-customs roles that may read container data.
-const LOGISTICS_ROLES: [Role; 4] = [Role::System, Role::Operator, Role::Observer, Role::Clerk];
+const LOGISTICS_ROLES: [Role; 5] = [Role::System, Role::Operator, Role::Observer, Role::Clerk, Role::Guard];
 
 /// The read permissions of a caller, or of the subscriber of a webhook.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Reader {
     audience: Audience,
     /// Whether the caller sees only a container's status, without evidence or reasons. This applies if it has no read
-    /// role other than `system` or `clerk`.
+    /// role other than `system`, `clerk` or `guard`.
     status_only: bool,
     /// The visible terminals, or `None` for the whole port.
     terminals: Option<BTreeSet<TerminalId>>,
@@ -63,7 +63,7 @@ impl Reader {
             audience: Audience::Logistics,
             status_only: read_grants
                 .iter()
-                .all(|grant| matches!(grant.role, Role::System | Role::Clerk)),
+                .all(|grant| matches!(grant.role, Role::System | Role::Clerk | Role::Guard)),
             terminals: read_grants.iter().map(|grant| grant.terminal.clone()).collect(),
         }
     }

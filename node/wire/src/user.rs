@@ -34,6 +34,7 @@ fn command(
         change,
         roles,
         session: None,
+        terminal: None,
     };
     Ok(decode_context(context)?.command(ExternalBody::User(Box::new(command))))
 }
@@ -64,7 +65,13 @@ pub fn decode_invite_user(request: pb::InviteUserRequest, lasts_ms: u64) -> Resu
         .map(|role| invalid::known_enum("roles", *role, decode_role));
     let roles = roles.collect::<Result<Vec<Role>, InvalidField>>()?;
     let change = invitation(&request.secret, lasts_ms, false, request.reason)?;
-    command(request.context, &request.name, change, roles)
+    let mut invite = command(request.context, &request.name, change, roles)?;
+    if let ExternalBody::User(user) = &mut invite.body
+        && !request.terminal.is_empty()
+    {
+        user.terminal = Some(invalid::parse("terminal", &request.terminal)?);
+    }
+    Ok(invite)
 }
 
 /// Decodes a request to reset a user's account. The user gets a new invitation, which lasts for `lasts_ms` of port

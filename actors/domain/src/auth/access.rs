@@ -131,19 +131,21 @@ roles! {
     8 Analyst "analyst" "Develops policies and models, and monitors drift.",
     9 Administrator "administrator" "Grants and revokes roles, and bootstraps, upgrades and changes the cluster.",
     10 Monitor "monitor" "Reads metrics and the status of the cluster, and nothing about containers or people.",
-    11 Observer "observer" "Reads containers, lanes, alarms and policies, but not the decision log.",
+    11 Observer "observer" "Reads containers with their findings, lanes, alarms and policies, but not the decision log.",
     12 PrivacyOfficer "privacy-officer" "Exports and erases personal data, and sets retention periods and legal holds.",
     13 FoodSafety "food-safety" "Places and lifts the holds of the food safety authority.",
     14 Police "police" "Places and lifts the holds of the police.",
     15 ImageAnalyst "image-analyst" "Reads the X-ray images that are allocated to them, and gives a verdict.",
     16 Clerk "clerk" "Uploads lists, manifests and scans, and reports gate-outs.",
     17 Worker "worker" "Runs backups and training, and proposes policies. It cannot activate one.",
+    18 Guard "guard" "Looks up whether a container may leave, and records its exit. Sees no reasons.",
 }
 
 impl Role {
     /// Returns the first cluster version in which the role can be granted.
     pub fn min_version(self) -> Version {
         match self {
+            Self::Guard => Version::V7,
             Self::Worker => Version::V6,
             Self::Monitor | Self::Observer | Self::PrivacyOfficer => Version::V3,
             Self::FoodSafety | Self::Police => Version::V4,

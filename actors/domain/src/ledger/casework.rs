@@ -1,4 +1,4 @@
-//! Casework: officers' notes, reassignment, radiation alarms and the safety instruction.
+//! Casework: officers' notes, reassignment, radiation alarms, the safety instruction and the office's name.
 
 use super::validation::refuse;
 use super::{Decision, Ledger, Scope};
@@ -17,6 +17,19 @@ use crate::screening::ruling::MAX_RESERVATION_MS;
 const OFFICER_ROLES: &[Role] = &[Role::Officer, Role::SeniorOfficer];
 
 impl Ledger {
+    /// The maximum length of the office's name, in characters.
+    pub const OFFICE_NAME_CHARS_MAX: usize = 120;
+
+    /// Returns the office's name. Empty if none is set.
+    pub fn office_name(&self) -> &str {
+        &self.office_name
+    }
+
+    /// Returns whether `name` is one line of text that fits on a slip.
+    pub fn is_valid_office_name(name: &str) -> bool {
+        (1..=Self::OFFICE_NAME_CHARS_MAX).contains(&name.chars().count()) && !name.contains(char::is_control)
+    }
+
     /// Returns the instruction shown to officers with a radiation alarm. Empty if the port has not set one.
     pub fn safety_instruction(&self) -> &str {
         &self.safety_instruction
@@ -131,6 +144,17 @@ impl Ledger {
         }
     }
 
+    pub(super) fn set_office_name(&self, name: String) -> Result<Decision, Refusal> {
+        if !Self::is_valid_office_name(&name) {
+            let detail = detail!("office-name-length", max = Self::OFFICE_NAME_CHARS_MAX);
+            return refuse(RefusalReason::InvalidArgument, "name", detail);
+        }
+        match name == self.office_name {
+            true => Decision::no_change(Answer::Done),
+            false => Decision::event(Event::OfficeNamed { name }),
+        }
+    }
+
     pub(super) fn evolve_casework(&mut self, position: LogPosition, actor: &Actor, event: Event) {
         match event {
             Event::NoteAdded { inspection, .. }
@@ -147,6 +171,7 @@ impl Ledger {
                 }
             }
             Event::SafetyInstructionSet { text } => self.safety_instruction = text,
+            Event::OfficeNamed { name } => self.office_name = name,
             events_outside!(Casework) => {}
         }
     }

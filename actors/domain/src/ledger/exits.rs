@@ -203,7 +203,7 @@ impl Ledger {
 
     /// Returns whether the caller may report exits only at terminals other than this container's.
     pub(super) fn is_limited_to_other_terminals(&self, by: &Principal, case: &Inspection) -> bool {
-        const EXIT_REPORTER_ROLES: &[Role] = &[Role::System, Role::Operator, Role::Clerk];
+        const EXIT_REPORTER_ROLES: &[Role] = &[Role::System, Role::Operator, Role::Clerk, Role::Guard];
         let case_scope = Scope::Terminal(case.terminal.clone());
         let is_limited = |name: Name| {
             self.grant_for(&name, EXIT_REPORTER_ROLES, None).is_some()

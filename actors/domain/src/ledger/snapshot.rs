@@ -188,6 +188,7 @@ impl Canonical for Ledger {
         }
         if self.is_rule_active(Rule::ListsOrderScans) {
             self.scan_orders.put(out);
+            self.undeclared_exits.put(out);
         }
         if self.is_rule_active(Rule::UrgentAlarmsAreMailed) {
             self.mail.put(out);
@@ -281,6 +282,7 @@ impl Canonical for Ledger {
             column_choices: OrdMap::new(),
             scan_waivers: Default::default(),
             scan_orders: Default::default(),
+            undeclared_exits: Default::default(),
         };
         if version.is_some() != (ledger.version > Version::V1.number()) {
             let detail = format!("a snapshot of version {} does not have this format", ledger.version);
@@ -405,6 +407,7 @@ impl Canonical for Ledger {
         }
         if ledger.is_rule_active(Rule::ListsOrderScans) {
             ledger.scan_orders = Canonical::take(reader)?;
+            ledger.undeclared_exits = Canonical::take(reader)?;
         }
         if ledger.is_rule_active(Rule::UrgentAlarmsAreMailed) {
             ledger.mail = Canonical::take(reader)?;

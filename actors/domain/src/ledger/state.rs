@@ -136,6 +136,7 @@ pub struct Ledger {
     pub(super) scan_waivers: super::scan_waivers::ScanWaivers,
     /// Empty before cluster version 7.
     pub(super) scan_orders: super::targeting::ScanOrders,
+    pub(super) undeclared_exits: super::rollout::UndeclaredExits,
 }
 
 impl Ledger {

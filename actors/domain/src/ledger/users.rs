@@ -221,13 +221,14 @@ impl Ledger {
             change,
             roles,
             session,
+            terminal,
         } = command;
         let decision = self.decide_user(request.principal, name.clone(), change.clone());
         let applied = self.apply_user_step(request, decision)?;
         let grant = |role| Grant {
             name: name.clone(),
             role,
-            terminal: None,
+            terminal: terminal.clone(),
         };
         match (change, session) {
             (UserChange::Invited { reason, .. }, _) => {

@@ -48,6 +48,7 @@ fn command_and_leaf_encodings_are_stable() {
         name: name.clone(),
         change: changes[0].clone(),
         roles: vec![Role::Officer],
+        terminal: None,
         session,
     };
     assert_matches_golden(

@@ -1,15 +1,13 @@
 //! Generates and displays TOTP keys and recovery codes.
 
 use maud::{Markup, html};
-use qrcodegen::{QrCode, QrCodeEcc};
 
 use crate::controls::push_percent_encoded;
 use crate::language::say;
+use crate::qr_code::qr_code;
 
 const BASE32: &[u8; 32] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
 const KEY_CHARACTERS: usize = 32;
-/// The margin that ISO/IEC 18004 requires around a QR code, in modules (the code's squares).
-const QUIET_ZONE: i32 = 4;
 
 fn random_base32(length: usize) -> String {
     (0..length)
@@ -34,7 +32,7 @@ pub(super) fn key_field(user: &str, submitted_key: &str) -> Markup {
     };
     html! {
         p { (say!("account-scan")) }
-        (qr_code(&key_uri(user, &key)))
+        (qr_code(&key_uri(user, &key), &say!("account-qr-code")))
         p.s { (say!("account-type-key")) br; code #totp-key { (in_groups_of_four(&key, " ")) } }
         input type="hidden" name="key" value=(key);
     }
@@ -47,26 +45,6 @@ fn key_uri(user: &str, key: &str) -> String {
         push_percent_encoded(&mut uri, user);
     }
     format!("{uri}?secret={key}&issuer=Portcullis")
-}
-
-/// Renders a QR code. It is black on white in every colour scheme, since some apps cannot read an inverted code.
-fn qr_code(text: &str) -> Markup {
-    let Ok(code) = QrCode::encode_text(text, QrCodeEcc::Medium) else {
-        return Markup::default();
-    };
-    let mut modules = String::new();
-    for y in 0..code.size() {
-        for x in (0..code.size()).filter(|x| code.get_module(*x, y)) {
-            modules += &format!("M{} {}h1v1h-1z", x + QUIET_ZONE, y + QUIET_ZONE);
-        }
-    }
-    let side = code.size() + 2 * QUIET_ZONE;
-    html! {
-        svg width=(4 * side) height=(4 * side) viewBox=(format!("0 0 {side} {side}")) shape-rendering="crispEdges" role="img" aria-label=(say!("account-qr-code")) {
-            rect width=(side) height=(side) fill="#fff" {}
-            path d=(modules) fill="#000" {}
-        }
-    }
 }
 
 #[cfg(test)]

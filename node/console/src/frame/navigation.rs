@@ -29,6 +29,7 @@ pub(crate) enum View {
     Reports,
     Cluster,
     Log,
+    Gate,
     Search,
     /// A page without a navigation entry.
     Other,
@@ -40,7 +41,7 @@ pub(crate) enum View {
 type Entry = (View, &'static str, &'static str, &'static str);
 
 #[rustfmt::skip]
-const VIEWS: [Entry; 17] = [
+const VIEWS: [Entry; 18] = [
     (View::Today, "/today", "TargetingService/GetSelectionStatus", "CaseworkService/ReassignInspection"),
     (View::Queue, "/queue", "InspectionService/ListCases", "InspectionService/Adjudicate"),
     (View::Reading, "/reading", "ReadingRoomService/GetReadingRoom", "ReadingRoomService/EndDuty"),
@@ -58,6 +59,7 @@ const VIEWS: [Entry; 17] = [
     (View::Equipment, "/equipment", "JobService/ListJobs", "JobService/RequestBackup"),
     (View::Cluster, "/cluster", "ClusterService/GetStatus", "ClusterService/DrainNode"),
     (View::Log, "/log", "LogService/GetEntry", "AccessService/ListLooks"),
+    (View::Gate, "/gate", "TerminalService/GetInstruction", "TerminalService/ReportExit"),
 ];
 
 /// Returns the views that the user may open, with those for their daily work first.
@@ -66,6 +68,7 @@ fn permitted_views(methods: &[String]) -> Vec<Entry> {
     let mut views: Vec<_> = VIEWS
         .into_iter()
         .filter(|(_, _, read_method, _)| may_call(read_method))
+        .filter(|(view, .., work_method)| *view != View::Gate || may_call(work_method))
         .collect();
     views.sort_by_key(|(.., work_method)| !may_call(work_method));
     views
@@ -96,6 +99,7 @@ fn name(view: View) -> String {
         View::Pilot => say!("pilot-title"),
         View::Reports => say!("view-reports"),
         View::Cluster => say!("cluster"),
+        View::Gate => say!("gatehouse-title"),
         View::Log => say!("log"),
         View::Search | View::Other => String::new(),
     }

@@ -71,29 +71,10 @@ fn build_request(frame: &Frame, draft: &FormDraft) -> Result<pb::PlaceHoldReques
 /// Returns a warning if the container number looks mistyped. A hold on the wrong number misses its target, and needs
 /// two officers to lift.
 fn typo_warning(container: &str) -> Option<String> {
-    let characters = container.bytes().filter(|byte| !b" -/".contains(byte));
-    let characters = Vec::from_iter(characters.map(|byte| byte.to_ascii_uppercase()));
-    match characters.split_last() {
-        None => None,
-        Some((last_digit, number))
-            if number.len() == 10
-                && characters[..4].iter().all(u8::is_ascii_uppercase)
-                && characters[4..].iter().all(u8::is_ascii_digit) =>
-        {
-            (check_digit(number) != u32::from(last_digit - b'0')).then(|| say!("holds-check-digit", text = container))
-        }
-        Some(_) => Some(say!("holds-no-number", text = container)),
+    match crate::input_format::has_valid_check_digit(container) {
+        Some(is_valid) => (!is_valid).then(|| say!("holds-check-digit", text = container)),
+        None => (!container.is_empty()).then(|| say!("holds-no-number", text = container)),
     }
-}
-
-/// Computes the ISO 6346 check digit. Letter values start at 10 and skip multiples of 11.
-fn check_digit(number: &[u8]) -> u32 {
-    let value = |byte: u8| match byte {
-        b'0'..=b'9' => u32::from(byte - b'0'),
-        _ => u32::from(byte - b'A') + 10 + u32::from(byte - b'A').div_ceil(10),
-    };
-    let sum: u32 = (0..).zip(number).map(|(position, byte)| value(*byte) << position).sum();
-    sum % 11 % 10
 }
 
 async fn show(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Response {
@@ -279,8 +260,8 @@ mod tests {
             assert!(parse(&[("container", mistyped), ("confirmed", mistyped)]).is_some());
         }
         assert_eq!(
-            [b"CSQU305438", b"ZLXU878210", b"SIMU000000"].map(|number| check_digit(number)),
-            [3, 1, 2]
+            ["CSQU3054383", "ZLXU8782101", "SIMU0000002"].map(typo_warning),
+            [None, None, None]
         );
         assert!(parse(&[]).is_none() && parse(&[("container", "A1"), ("bill", "B1")]).is_none());
         assert!(parse(&[("bill", "B1"), ("agency", "NAVY")]).is_none());

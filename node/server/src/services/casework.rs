@@ -8,7 +8,8 @@ use portcullis_domain::id::InspectionNo;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::casework_service_server::CaseworkService;
 use portcullis_wire::casework::{
-    decode_note, decode_reassign, decode_retract_note, decode_safety_instruction, encode_note, encode_radiation_alarm,
+    decode_note, decode_office_name, decode_reassign, decode_retract_note, decode_safety_instruction, encode_note,
+    encode_radiation_alarm,
 };
 use portcullis_wire::status;
 use portcullis_wire::write::encode_applied;
@@ -127,6 +128,16 @@ impl CaseworkService for GrpcServices {
         let command = decode_safety_instruction(request.into_inner()).map_err(|invalid| status::invalid(&invalid))?;
         let applied = Some(encode_applied(&self.core.write(command, &rpc).await?));
         Ok(Response::new(pb::SetSafetyInstructionResponse { applied }))
+    }
+
+    async fn set_office_name(
+        &self,
+        request: Request<pb::SetOfficeNameRequest>,
+    ) -> Result<Response<pb::SetOfficeNameResponse>, Status> {
+        let rpc = RpcContext::from_request(&self.core, &request);
+        let command = decode_office_name(request.into_inner()).map_err(|invalid| status::invalid(&invalid))?;
+        let applied = Some(encode_applied(&self.core.write(command, &rpc).await?));
+        Ok(Response::new(pb::SetOfficeNameResponse { applied }))
     }
 
     async fn get_safety_instruction(

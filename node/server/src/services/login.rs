@@ -54,6 +54,13 @@ impl LoginService for GrpcServices {
         if let Some(provider) = self.sessions.logins.provider() {
             response.provider = provider.issuer().to_owned();
         }
+        if response.claimed || caller.authenticated_name().is_some() {
+            response.office_name = self
+                .core
+                .consensus
+                .with_ledger(|ledger| ledger.office_name().to_owned());
+            response.time_zone.clone_from(&self.core.config.time_zone);
+        }
         if let Some(name) = caller.authenticated_name() {
             response.name = name.to_string();
             self.core.consensus.with_ledger(|ledger| {

@@ -57,6 +57,7 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             requested_by: requester.to_string(),
             reason: reason.clone(),
         }),
+        Event::OfficeNamed { name } => Details::OfficeNamed(pb_event::OfficeNamed { name: name.clone() }),
         events_outside!(Casework) => return None,
     })
 }

@@ -2,8 +2,11 @@
 
 use crate::auth::access::{Name, Role};
 use crate::auth::user::UserChange;
-use crate::base::codec::canonical;
-use crate::base::id::Digest;
+use crate::base::codec::{Canonical, CodecError, Reader, canonical};
+use crate::base::id::{Digest, TerminalId};
+
+/// Replaces the session's option tag in a command with a terminal, so that other commands keep their encoding.
+const TERMINAL_TAG: u8 = 2;
 
 /// Changes an account together with its roles and sessions. Needs cluster version 6.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -16,9 +19,34 @@ pub struct UserCommand {
     pub roles: Vec<Role>,
     /// The session to start after an enrolment or an authentication.
     pub session: Option<NewSession>,
+    /// The terminal that `roles` are limited to. Needs cluster version 7.
+    pub terminal: Option<TerminalId>,
 }
 
-canonical!(struct UserCommand { name, change, roles, session });
+impl Canonical for UserCommand {
+    fn put(&self, out: &mut Vec<u8>) {
+        self.name.put(out);
+        self.change.put(out);
+        self.roles.put(out);
+        if let Some(terminal) = &self.terminal {
+            out.push(TERMINAL_TAG);
+            terminal.put(out);
+        }
+        self.session.put(out);
+    }
+
+    fn take(reader: &mut Reader<'_>) -> Result<Self, CodecError> {
+        let mut command = Self::new(Canonical::take(reader)?, Canonical::take(reader)?);
+        command.roles = Canonical::take(reader)?;
+        (command.terminal, command.session) = match u8::take(reader)? {
+            0 => (None, None),
+            1 => (None, Some(NewSession::take(reader)?)),
+            TERMINAL_TAG => (Some(TerminalId::take(reader)?), Canonical::take(reader)?),
+            tag => return Err(CodecError::UnknownTag { what: "option", tag }),
+        };
+        Ok(command)
+    }
+}
 
 impl UserCommand {
     /// Creates a command that grants no roles and starts no session.
@@ -28,7 +56,12 @@ impl UserCommand {
             change,
             roles: Vec::new(),
             session: None,
+            terminal: None,
         }
+    }
+
+    pub(super) fn needs_version_7(&self) -> bool {
+        self.terminal.is_some() || self.roles.contains(&Role::Guard)
     }
 }
 
