@@ -59,6 +59,8 @@ mutants! {
     OpenNotRebuilt "open-not-rebuilt" "P6" "A ledger from a snapshot does not find open inspections by container.";
     WatchSkips "watch-skips" "P6" "A slow watcher silently misses events.";
     WatchResumesLate "watch-resumes-late" "P6" "A watch that is resumed begins one entry too late.";
+    ResumeOmitsRemovals "resume-omits-removals" "P6" "A resumed watch of instructions keeps containers that have left.";
+    HeartbeatWithoutQuorum "heartbeat-without-quorum" "P6" "A partitioned node confirms that its instructions are fresh.";
     ShieldedIsEnough "shielded-is-enough" "P7" "Required evidence is accepted even if inconclusive.";
     MissingIsEnough "missing-is-enough" "P7" "Required evidence that is missing is overlooked.";
     StaleIsEnough "stale-is-enough" "P7" "Required evidence is accepted even if stale.";

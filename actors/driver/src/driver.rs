@@ -20,6 +20,7 @@ use portcullis_domain::selection::draw::SecretKey;
 use portcullis_domain::version::Version;
 
 use crate::build::{self, parse};
+use crate::instruction_check::InstructionCheck;
 
 /// 2026-01-01T00:00:00Z.
 const START: Timestamp = Timestamp(1_767_225_600_000);
@@ -102,11 +103,19 @@ impl LedgerDriver {
         if self.stream.is_none() {
             self.commands.push(command.clone());
         }
+        let is_checked = cfg!(debug_assertions) && self.stream.is_none() && self.ledger.cluster().is_some();
+        let (check, first_leaf) = (
+            is_checked.then(|| InstructionCheck::before(&self.ledger)),
+            self.leaves.len(),
+        );
         let application = self.ledger.apply(command);
         let outcome = application.outcome.clone();
         match &mut self.stream {
             Some(stream) => stream.extend(application.into_entries().map(|entry| entry.bytes)),
             None => self.leaves.extend(application.into_entries().map(|entry| entry.leaf())),
+        }
+        if let Some(check) = check {
+            check.assert_after(&self.ledger, &self.leaves[first_leaf..]);
         }
         match outcome {
             Outcome::Applied(applied) => Ok(applied),

@@ -10,6 +10,7 @@
 
 pub mod build;
 mod driver;
+mod instruction_check;
 mod versions;
 
 pub use driver::LedgerDriver;

@@ -153,6 +153,11 @@ impl Plan {
         self.seed.is_multiple_of(INSTALLED_LANE_EVERY)
     }
 
+    /// Returns whether the run ends with a restore. With image analysts, ending the freeze would take their verdicts.
+    pub(crate) fn ends_with_restore(&self) -> bool {
+        self.port.selective && !self.port.image_review
+    }
+
     /// Applies the plan's timeouts and limits to a node's configuration.
     pub(crate) fn apply_to(&self, config: &mut NodeConfig) {
         config.raft.heartbeat = Duration::from_millis(60);

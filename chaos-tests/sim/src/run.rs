@@ -1,22 +1,24 @@
 //! Executes one run: starts the cluster, injects and heals faults, and checks the invariants.
 
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
 use portcullis_chaos::invariants::{self, Evidence, QuorumOutage, Recovery, Violation};
 use portcullis_chaos::simulation::{InjectedFault, Outcome};
 use portcullis_chaos::write::CallOutcome;
+use portcullis_domain::ledger::Ledger;
 use portcullis_domain::placement::FUSION_SHARDS;
 use sha2::{Digest as _, Sha256};
 
 use crate::fault::{self, ActiveFault};
 use crate::fault_kind::{Family, Kind};
+use crate::instruction_watchers::InstructionWatchers;
 use crate::invariants::InvariantChecker;
 use crate::log_coverage::{self, LogCoverage};
 use crate::plan::{Plan, Planned};
 use crate::world::World;
-use crate::{personal_data, timestamps};
+use crate::{personal_data, restore, timestamps};
 
 /// Time allowed for the cluster to start serving.
 const STARTUP_TIMEOUT: Duration = Duration::from_secs(30);
@@ -73,6 +75,9 @@ struct Run {
     world: World,
     invariants: InvariantChecker,
     replication: personal_data::ReplicationTracker,
+    watchers: InstructionWatchers,
+    /// The state that the run restores at its end.
+    backup: Option<Arc<Ledger>>,
     steps: u64,
     running_faults: Vec<RunningFault>,
     finished_faults: Vec<InjectedFault>,
@@ -86,8 +91,11 @@ struct Run {
 /// # Errors
 /// Fails if the simulation itself fails. Invariant violations are returned in the outcome.
 pub(crate) fn run(plan: Plan, coverage: &LogCoverage) -> anyhow::Result<Outcome> {
+    let world = World::new(&plan)?;
     let mut run = Run {
-        world: World::new(&plan)?,
+        watchers: InstructionWatchers::start(&world, plan.seed),
+        backup: None,
+        world,
         plan,
         invariants: InvariantChecker::default(),
         replication: personal_data::ReplicationTracker::default(),
@@ -119,7 +127,7 @@ impl Run {
             }
         })?;
         self.run_faults()?;
-        let healed_at = self.world.now();
+        let (healed_at, healed_log_size) = (self.world.now(), self.world.log_size());
         self.run_for(POST_FAULT_LOAD_DURATION)?;
         self.world.wind_down_clients();
         let settled = self.run_until("everything is concluded", CONCLUSION_TIMEOUT, check_settled);
@@ -133,6 +141,10 @@ impl Run {
                 None
             }
         };
+        let watchers = self.watchers.clone();
+        self.run_until("the instruction watchers catch up", HEAL_TIMEOUT, |_| {
+            watchers.caught_up(healed_log_size).map(drop)
+        })?;
         self.world.stop_workload();
         let mut evidence = None;
         self.run_until("the logs are read", HEAL_TIMEOUT, |world| {
@@ -158,12 +170,16 @@ impl Run {
             if self.running_faults.is_empty() && self.finished_faults.is_empty() {
                 self.replication.sample(&self.world);
             }
-            if !self.invariants.has_no_violations() {
+            if !self.invariants.has_no_violations() || !self.watchers.lock().violations.is_empty() {
                 bail!("stopped at step {}: an invariant does not hold", self.steps);
             }
         }
         if self.steps.is_multiple_of(50) {
             self.world.supervise();
+            self.watchers.sample(&self.world);
+            if self.plan.ends_with_restore() && !self.running_faults.is_empty() {
+                self.backup = restore::take_backup(&self.world).or(self.backup.take());
+            }
         }
         if self.steps.is_multiple_of(STEPS_PER_FAULT_TICK) {
             self.tick_faults();
@@ -361,6 +377,17 @@ impl Run {
             self.violations
                 .extend(personal_data::check(&evidence, &self.world, &self.replication));
         }
+        let longest_log = evidence.logs.values().max_by_key(|log| log.len());
+        if let Some((backup, log)) = self.backup.as_ref().zip(longest_log)
+            && let Err(error) = restore::check(&mut self.world, &self.watchers, backup, log)
+        {
+            self.violations.push(Violation {
+                promise: "P6",
+                what: format!("after a restore: {error:#}"),
+            });
+        }
+        let watched = std::mem::take(&mut *self.watchers.lock());
+        self.violations.splice(0..0, watched.violations);
         self.check_unexpected_exits();
         let message_counts = coverage.message_counts();
         for message in log_coverage::FORBIDDEN_MESSAGES
@@ -379,10 +406,11 @@ impl Run {
             });
         }
         let counts = self.world.counts();
-        let counts = match &evidence.history.operations[..] {
+        let mut counts = match &evidence.history.operations[..] {
             [] => counts,
             _ => self.world.final_counts(),
         };
+        counts.events.extend(watched.counts);
         let (operations, answered) = counts.total();
         self.finished_faults.sort_by_key(|injected| injected.number);
         let total_traffic = self.world.meters.total();

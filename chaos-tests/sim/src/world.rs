@@ -210,7 +210,7 @@ impl World {
     }
 
     /// Adds a machine and starts its process.
-    fn add_machine(&mut self, id: u64, mut config: NodeConfig) {
+    pub(crate) fn add_machine(&mut self, id: u64, mut config: NodeConfig) {
         config.node.listen = self.address(id);
         config.node.data_dir = format!("/{}", host_name(id)).into();
         let seed = self.rng.random();
@@ -301,6 +301,15 @@ impl World {
         serving
             .filter_map(|(id, slot)| Some((*id, slot.machine.status()?)))
             .collect()
+    }
+
+    /// Returns the largest log size of any serving node.
+    pub(crate) fn log_size(&self) -> u64 {
+        self.statuses()
+            .values()
+            .map(|status| status.log_size)
+            .max()
+            .unwrap_or(0)
     }
 
     /// Returns the leader with the highest term.

@@ -77,6 +77,14 @@ async fn a_port_with_selection_and_faults_violates_no_invariant() {
     let outcome = simulator.run(3, None, None).await.unwrap();
     assert_eq!(outcome.violations, [""; 0]);
     assert_selection_exercised(&outcome);
+    let count = |event: &str| outcome.events.get(event).copied().unwrap_or(0);
+    for event in ["instruction Leave", "instruction VisitEnded", "release after a freeze"] {
+        assert!(count(event) > 0, "no {event} in {:?}", outcome.events);
+    }
+    assert!(
+        count("instruction watch") > count("instruction snapshot"),
+        "no watch was resumed"
+    );
 }
 
 #[tokio::test]

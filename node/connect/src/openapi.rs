@@ -10,6 +10,7 @@ use crate::json::DESCRIPTOR_POOL;
 use crate::{events, methods};
 
 const CONTEXT_MESSAGE: &str = "portcullis.v1.RequestContext";
+const TERMINAL_CONTEXT_MESSAGE: &str = "portcullis.v1.TerminalContext";
 /// The dot prevents a collision with the schema names of API messages.
 const ERROR_SCHEMA_NAME: &str = "connect.Error";
 const API_DESCRIPTION: &str = "The unary methods of the gRPC API as JSON over HTTP (Connect protocol). 64-bit integers are strings and \
@@ -185,6 +186,8 @@ impl Schemas {
                     .fields()
                     .map(|descriptor| descriptor.json_name().to_owned())
                     .collect();
+            } else if message.full_name() == TERMINAL_CONTEXT_MESSAGE {
+                schema["required"] = json!(["source", "requestId"]);
             } else if message
                 .get_field_by_name("context")
                 .is_some_and(|field| is_context(&field))
@@ -250,5 +253,5 @@ fn is_context(field: &FieldDescriptor) -> bool {
     field
         .kind()
         .as_message()
-        .is_some_and(|message| message.full_name() == CONTEXT_MESSAGE)
+        .is_some_and(|message| [CONTEXT_MESSAGE, TERMINAL_CONTEXT_MESSAGE].contains(&message.full_name()))
 }

@@ -20,7 +20,7 @@ from openapi_spec_validator import validate
 METHODS = re.compile(
     r"/portcullis\.v1\.("
     r"(Access|Alarm|Audit|Casework|Document|Examination|Inspection|Lane|Policy|Privacy|Reading|Report|Rollout|Search"
-    r"|Targeting|Watchlist)Service/\w+"
+    r"|Targeting|Terminal|Watchlist)Service/\w+"
     r"|LogService/Get(Head|Entry|Entries|Proof|ConsistencyProof)"
     r"|ClusterService/Get(Node)?Status"
     r"|LoginService/(GetLogin|CreateLoginLink|ListSessions|EndSessions))"

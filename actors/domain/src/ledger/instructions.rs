@@ -8,13 +8,14 @@ use crate::log::transitions::LogPosition;
 use crate::screening::inspection::{Inspection, Ruling, Stage};
 use crate::screening::instruction::Instruction;
 use crate::screening::policy::Tier;
+use crate::screening::visit::Permit;
 use crate::sensing::lane::Lane;
 
 impl Ledger {
     /// Returns the instruction for a container at `now`.
     ///
     /// Returns `None` if the visit has ended, an observe-only lane defers to the port's own procedure, or the container
-    /// is known only from a scan.
+    /// is known only from a scan. [`Self::instruction_dependency`] must cover everything that this reads.
     pub fn instruction(&self, case: &Inspection, now: Timestamp) -> Option<Instruction> {
         let needs_rescan = case.second_look.is_some() || case.awaits_rescan();
         let to_lane = match needs_rescan {
@@ -45,6 +46,12 @@ impl Ledger {
             }
             _ => Instruction::Wait,
         })
+    }
+
+    /// Returns the permit under which the container may pass a gate at `now`, or has already passed it.
+    pub fn usable_permit<'a>(&self, case: &'a Inspection, now: Timestamp) -> Option<&'a Permit> {
+        let permit = case.visit.valid_permit(now);
+        permit.filter(|permit| case.stage != Stage::Seized && (permit.left_at.is_some() || !self.is_frozen()))
     }
 
     /// Returns whether the container's terminal has a scheduled lane that can scan it.

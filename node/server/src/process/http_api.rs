@@ -14,7 +14,7 @@ pub(super) fn request_limit(service: &str, configured: usize) -> usize {
     match service.trim_start_matches("portcullis.v1.") {
         "AlarmService" | "ClusterService" | "DrillService" | "InspectionService" | "LaneService" | "LogService"
         | "PolicyService" | "RecoveryService" | "RolloutService" => configured,
-        "DocumentService" => portcullis_wire::document::BYTES_MAX + (1 << 20),
+        "DocumentService" | "TerminalService" => portcullis_wire::document::BYTES_MAX + (1 << 20),
         "ExaminationService" => portcullis_wire::photo::PHOTO_BYTES_MAX + (1 << 20),
         "JobService" => portcullis_wire::job::REPORT_BYTES_MAX + (1 << 20),
         "ScanService" | "UploadService" => portcullis_wire::scan::REQUEST_BYTES_MAX,

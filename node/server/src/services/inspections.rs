@@ -3,8 +3,7 @@
 use std::pin::Pin;
 use std::sync::Arc;
 
-use futures::future::ready;
-use futures::{FutureExt as _, Stream, StreamExt as _, stream};
+use futures::Stream;
 use portcullis_actors::block_in_place;
 use portcullis_consensus::ReadError;
 use portcullis_domain::detail;
@@ -192,21 +191,12 @@ impl InspectionService for GrpcServices {
 
     async fn watch(&self, request: Request<pb::WatchRequest>) -> Result<Response<Self::WatchStream>, Status> {
         let caller = Caller::from_request(&request);
-        let access = self.core.access.clone();
         let events = self
             .watchers
             .follow_events(request.into_inner(), caller.clone())
             .await?;
-        let unauthorized = access
-            .until_unauthorized(caller, "/portcullis.v1.InspectionService/Watch")
-            .boxed()
-            .shared();
-        let end_status = unauthorized.clone();
-        let final_error =
-            stream::once(async { end_status.now_or_never() }).filter_map(|end_status| ready(end_status.map(Err)));
-        Ok(Response::new(Box::pin(
-            events.take_until(unauthorized).chain(final_error),
-        )))
+        let method = "/portcullis.v1.InspectionService/Watch";
+        Ok(Response::new(self.watchers.while_authorized(events, caller, method)))
     }
 
     async fn submit(

@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::{Stream, StreamExt, stream};
+use futures::future::ready;
+use futures::stream::BoxStream;
+use futures::{FutureExt as _, Stream, StreamExt, stream};
 use portcullis_consensus::View;
 use portcullis_domain::codec;
 use portcullis_domain::equipment::EquipmentId;
@@ -38,6 +40,29 @@ pub(super) struct Watchers {
 }
 
 impl Watchers {
+    /// Reserves one of the node's `limits.watchers` streams.
+    pub(super) fn take_slot(&self) -> Result<OwnedSemaphorePermit, Status> {
+        self.slots.clone().try_acquire_owned().map_err(|_| {
+            let detail = format!("this node serves at most {} watchers", self.core.config.limits.watchers);
+            super::at_capacity("TOO_MANY_WATCHERS", &detail)
+        })
+    }
+
+    /// Ends `items` with an error once the caller may no longer call `method`.
+    pub(super) fn while_authorized<T: Send + 'static>(
+        &self,
+        items: impl Stream<Item = Result<T, Status>> + Send + 'static,
+        caller: Caller,
+        method: &'static str,
+    ) -> BoxStream<'static, Result<T, Status>> {
+        let access = self.core.access.clone();
+        let unauthorized = access.until_unauthorized(caller, method).boxed().shared();
+        let end_status = unauthorized.clone();
+        let final_error =
+            stream::once(async { end_status.now_or_never() }).filter_map(|end_status| ready(end_status.map(Err)));
+        Box::pin(items.take_until(unauthorized).chain(final_error))
+    }
+
     pub(super) async fn follow_events(
         &self,
         request: pb::WatchRequest,
@@ -46,10 +71,7 @@ impl Watchers {
         let cluster = self.core.cluster;
         let (filter, from) = portcullis_wire::watch::decode_watch(request, cluster)
             .map_err(|error| portcullis_wire::status::invalid_query("resume_token", &error))?;
-        let permit = self.slots.clone().try_acquire_owned().map_err(|_| {
-            let detail = format!("this node serves at most {} watchers", self.core.config.limits.watchers);
-            super::at_capacity("TOO_MANY_WATCHERS", &detail)
-        })?;
+        let permit = self.take_slot()?;
         let view = self.core.consensus.view();
         let size = view.log_size;
         let start = match from {

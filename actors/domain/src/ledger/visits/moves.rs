@@ -256,10 +256,7 @@ impl Ledger {
 
     /// Handles a gate-out under a permit to move. Returns `None` if there is no usable permit.
     pub(in crate::ledger) fn start_move(&self, case: &Inspection, gate: &str) -> Option<Decision> {
-        let permit = case
-            .visit
-            .valid_permit(self.now)
-            .filter(|permit| case.stage != Stage::Seized && (permit.left_at.is_some() || !self.is_frozen()))?;
+        let permit = self.usable_permit(case, self.now)?;
         Some(Decision {
             event: permit.left_at.is_none().then(|| Event::MoveStarted {
                 inspection: case.no,
