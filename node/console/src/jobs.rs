@@ -1,7 +1,7 @@
 //! The pages for requesting background jobs, and their shared job table.
 
 mod equipment;
-mod second_readings;
+mod policy_settings;
 mod training;
 
 use axum::Router;
@@ -30,17 +30,16 @@ pub(crate) fn routes() -> Router<Backend> {
         .route(training::PAGE_PATH, get(training::page).post(training::submit))
         .route(training::LIVE_PATH, get(training::live))
         .route("/policies/training/{job}/report", get(training::report))
-        .route(
-            second_readings::PAGE_PATH,
-            get(second_readings::page).post(second_readings::submit),
-        )
+        .merge(policy_settings::routes())
 }
 
 /// The links at the top of the Policies and Rollout pages.
 pub(crate) fn policy_links(frame: &Frame) -> Markup {
     html! {
         @if frame.may_call("RolloutService/GetRollout") { a href=(training::PAGE_PATH) { (say!("training-title")) } }
-        @if frame.may_call("PolicyService/ActivatePolicy") { " · " a href=(second_readings::PAGE_PATH) { (say!("second-share-title")) } }
+        @if frame.may_call("PolicyService/ActivatePolicy") {
+            @for setting in policy_settings::Setting::ALL { " · " a href=(setting.path()) { (setting.title()) } }
+        }
     }
 }
 

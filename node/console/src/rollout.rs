@@ -117,7 +117,7 @@ async fn show(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Response {
         Ok(state) => state,
         Err(status) => return load_error_page(&status),
     };
-    let warnings = match Box::pin(candidates::second_read_share_warnings(api, frame, &state)).await {
+    let warnings = match Box::pin(candidates::setting_warnings(api, frame, &state)).await {
         Ok(warnings) => warnings,
         Err(status) => return load_error_page(&status),
     };

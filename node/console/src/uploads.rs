@@ -1,10 +1,11 @@
-//! The Uploads page: lists and manifests, gate-outs, scans and watch lists.
+//! The Uploads page: lists and manifests, scan orders, gate-outs, scans and watch lists.
 //!
 //! Previews are stateless. The confirmation form carries the previewed data, so any node can handle it.
 
 mod columns;
 mod document;
 mod gate_outs;
+mod orders;
 mod results;
 mod scan;
 mod upload_form;
@@ -23,7 +24,7 @@ use crate::controls::{FormDraft, forbidden};
 use crate::frame::{Frame, View, load_error_page};
 use crate::language::say;
 
-/// Used for every permission check, because all upload service methods need the same role.
+/// Stands for the upload service methods that only clerks may call.
 const UPLOAD_METHOD: &str = "UploadService/PreviewDocument";
 
 pub(crate) fn routes() -> Router<Backend> {
@@ -34,6 +35,8 @@ pub(crate) fn routes() -> Router<Backend> {
         .route("/uploads/list/confirm", get(overview).post(document::confirm))
         .route("/uploads/gate-outs", get(overview).post(gate_outs::preview))
         .route("/uploads/gate-outs/confirm", get(overview).post(gate_outs::confirm))
+        .route(orders::PAGE_PATH, get(orders::show).post(orders::preview))
+        .route(orders::CONFIRM_PATH, get(orders::show).post(orders::confirm))
         .route("/uploads/scan", get(overview).post(scan::upload))
         .route("/uploads/watchlist", get(watchlist::show).post(watchlist::import))
 }
@@ -61,6 +64,7 @@ async fn overview(api: ApiClient, frame: Frame) -> Response {
     let content = html! {
         h1 { (title) }
         div.cards {
+            section.panel { h2 { (say!("orders-title")) } (orders::form(&frame, &draft)) }
             section.panel { h2 { (say!("upload-list")) } (document::form(&draft)) }
             section.panel { h2 { (say!("upload-exits")) } (gate_outs::form(&draft)) }
             section.panel { h2 { (say!("upload-scan")) } (scan::form(&frame, &draft, &scanners)) }

@@ -162,6 +162,7 @@ pub use ruling::Ruling;
 pub use scanner::ScannerArgs;
 pub use screen::ScreenArgs;
 pub use search::{Period, SearchArgs};
+pub use selection::OrderScansArgs;
 pub use selection::SelectionCommand;
 pub use selection::WithdrawCauseArgs;
 pub use setup::SetupArgs;

@@ -355,3 +355,29 @@ async fn only_officers_see_the_quoted_original_until_it_is_erased() {
             .contains("The original was erased")
     );
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: scanners"]
+async fn a_list_orders_scans_from_the_command_line_with_a_port_wide_role() {
+    let port = TestSeaport::launch().await;
+    port.issue_certificate(&port.path("pki"), "person", "kim").await;
+    port.grant("person/kim", "clerk", &["--terminal", "T1"]).await;
+    let list = port.path("order.txt");
+    std::fs::write(&list, format!("{CONTAINER}\nMSKU1234560\n")).unwrap();
+    let order = async |options: &str| run_as(&port, "person-kim", &format!("selection order {list}{options}")).await;
+    let denied = order(" --dry-run").await;
+    assert!(
+        denied.stdout.is_empty() && denied.stderr.contains("clerk"),
+        "{}",
+        denied.stderr
+    );
+
+    port.grant("person/kim", "clerk", &[]).await;
+    assert!(order(" --dry-run --include-doubtful").await.ok_json()["applied"].is_null());
+    assert!(order("").await.stdout.to_lowercase().contains("mistyped"));
+    order(" --include-doubtful").await.ok_json();
+    assert_eq!(
+        order(" --dry-run").await.ok_json()["rows"][1]["effect"],
+        "awaits_documents"
+    );
+}

@@ -13,7 +13,7 @@ from playwright.sync_api import Page, expect
 SIZES = [(1920, 1080), (1280, 800)]
 LANGUAGE_COOKIE = "portcullis-language"
 # Forms that store nothing, and forms whose codes work only once. All others are idempotent.
-PREVIEWS = ("/uploads/list", "/uploads/gate-outs", "/pilot/results/preview")
+PREVIEWS = ("/uploads/list", "/uploads/orders", "/uploads/gate-outs", "/pilot/results/preview")
 CREDENTIALS = ("/enrol", "/login", "/me/")
 
 

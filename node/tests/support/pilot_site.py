@@ -143,11 +143,11 @@ class Site:
 
 
 @contextmanager
-def installed(program: Path, folder: Path) -> Iterator[Site]:
+def installed(program: Path, folder: Path, more_options: list[str]) -> Iterator[Site]:
     """Runs `setup` in the foreground. The services log to `setup.log` in the folder."""
     port = free_port()
     options = f"--address 127.0.0.1 --port {port} --time-zone Europe/Berlin --admin {ADMINISTRATOR} --role clerk"
-    command = [str(program), "setup", "--dir", "site", *options.split()]
+    command = [str(program), "setup", "--dir", "site", *options.split(), *more_options]
     log_path = folder / "setup.log"
     with (
         log_path.open("w") as log,

@@ -42,9 +42,13 @@ class Office:
     second_browser: Callable[[Account], AbstractContextManager[User]]
     flagged_scan: Path
     clean_scans: Iterator[Path]
+    test_data: Path
+    # What lists are uploaded as, while the office scans only listed containers.
+    list_purpose: str = ""
     # The path of each container's latest case.
     cases: dict[str, str] = field(default_factory=dict)
     terminal: Terminal = field(init=False)
+    guard: User = field(init=False)
 
     def start_day(
         self, day: str, containers: list[str], file: Callable[[str, list[list[str]]], FilePayload] = workbook
@@ -54,7 +58,7 @@ class Office:
         for at, container in enumerate(containers):
             consignee = LISTED_TRADER if container == SMUGGLER else "Rösterei Nordlicht GmbH"
             rows.append([container, f"Green coffee {MARKUP}", "090111", "BR", consignee, f"{day.upper()}{at:03}"])
-        self.cases |= self.admin.upload_list(file(day, rows), len(containers))
+        self.cases |= self.admin.upload_list(file(day, rows), len(containers), self.list_purpose)
         for container in containers:
             if container != UPLOADED:
                 image = self.flagged_scan if container == FALSE_ALARM else next(self.clean_scans)
@@ -271,6 +275,10 @@ def check_week_2(office: Office) -> None:
 
 def train_and_read_the_report(office: Office) -> None:
     admin, senior = office.admin, office.senior
+    admin.change_scan_scope("all", "listed")
+    office.list_purpose = "order"
+    senior.navigate("Alarms")
+    senior.press("Acknowledge", senior.fill("[id='draw:changed']", {"reason": "we scan one in ten"}))
     admin.navigate("Policies")
     admin.follow("Hold rate and training")
     admin.page.select_option("[name=quick]", "1")
@@ -309,6 +317,9 @@ def activate_the_policy(office: Office) -> None:
     admin.submit("Activate for all containers", {"reason": "shadow run accepted"})
     expect(admin.page.locator(".gist")).to_contain_text(re.compile(r"trained-\d+\W+decides every container"))
     admin.set_second_readings(100)
+    # The trained policy has kept the choice.
+    admin.change_scan_scope("listed", "all")
+    office.list_purpose = ""
 
 
 def report_gate_outs_and_enforce(office: Office) -> None:

@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from contextlib import closing, contextmanager, suppress
 from pathlib import Path
 
+import pilot_orders
 from browser_launch import launch
 from pilot_screenshots import Screenshots
 from pilot_site import ADMINISTRATOR, Site, installed
@@ -17,12 +18,16 @@ from pilot_steps import STEPS, Office, choose_scans
 from pilot_user import TIMEOUT_S, Account, User
 from playwright.sync_api import Error, Playwright, expect, sync_playwright
 
+# The options of `setup`, and the steps.
+STORIES = {"month": ([], STEPS), "listed": (["--scan", "listed", "--office", "Douane de Port-Exemple"], pilot_orders.STEPS)}
+
 
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     scans = Path(__file__).resolve().parents[3] / "../shared/data/scans"
     chromium = shutil.which("chromium-headless-shell") or shutil.which("chromium")
     parser.add_argument("binary", type=Path, help="the portcullis executable")
+    parser.add_argument("--story", choices=STORIES, default="month", help="listed: an office that scans one in ten")
     parser.add_argument("--scans", type=Path, default=scans, help="directory of real scans, with labels.csv")
     parser.add_argument("--chromium", default=chromium, required=not chromium, help="path of Chromium")
     parser.add_argument("--firefox", default=shutil.which("firefox-esr"), help="path of Firefox")
@@ -73,9 +78,9 @@ def play(playwright: Playwright, site: Site, arguments: argparse.Namespace) -> l
         assert_untrusted_without_the_ca(playwright, arguments.chromium, console)
         names = [ADMINISTRATOR, "sara", "ben"]
         admin, senior, officer = (User.open(browser, console, Account(name), screenshots) for name in names)
-        office = Office(site, admin, senior, officer, second_browser, *choose_scans(arguments.scans))
+        office = Office(site, admin, senior, officer, second_browser, *choose_scans(arguments.scans), arguments.scans.parent)
         started = time.monotonic()
-        for step in STEPS:
+        for step in STORIES[arguments.story][1]:
             print(f"{time.monotonic() - started:4.0f} s  {step.__name__}", flush=True)
             if screenshots:
                 screenshots.step = step.__name__
@@ -100,7 +105,8 @@ def main() -> None:
     expect.set_options(timeout=1000 * TIMEOUT_S / 3)
     folder = Path(tempfile.mkdtemp(prefix="pilot-"))
     print(f"The installation and setup.log are in {folder}", flush=True)
-    with installed(arguments.binary.resolve(), folder) as site, sync_playwright() as playwright:
+    options = STORIES[arguments.story][0]
+    with installed(arguments.binary.resolve(), folder, options) as site, sync_playwright() as playwright:
         failures = play(playwright, site, arguments)
     if failures:
         log = (folder / "setup.log").read_text().splitlines()

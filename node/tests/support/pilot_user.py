@@ -144,11 +144,13 @@ class User(Officer):
         self.submit("Create invitation", {"name": name})
         return self.page.input_value("#invitation")
 
-    def upload_list(self, file: FilePayload, count: int) -> dict[str, str]:
+    def upload_list(self, file: FilePayload, count: int, purpose: str = "") -> dict[str, str]:
         """Returns the path of each container's new case."""
         self.navigate("Uploads")
         self.submit("Preview list", {}, file)
         expect(self.page.locator("#upload-preview tbody tr", has_text=MARKUP)).to_have_count(count)
+        if purpose:
+            self.page.check(f"#order-choice [value={purpose}]")
         self.press("Confirm list")
         expect(self.page.locator("#upload-summary")).to_have_text(f"New case: {count}")
         links = self.page.locator("#upload-results a.case-link").all()
@@ -191,6 +193,14 @@ class User(Officer):
         self.submit("Change the share", {"share": str(percent), "reason": MARKUP})
         self.sees("main", "The change is active.")
         expect(self.page.locator("[name=share]")).to_have_value(str(percent))
+
+    def change_scan_scope(self, old: str, new: str) -> None:
+        self.navigate("Policies")
+        self.follow("Containers to scan")
+        expect(self.page.locator("[name=scope]:checked")).to_have_value(old)
+        self.page.check(f"[name=scope][value={new}]")
+        self.submit("Save the choice", {"reason": MARKUP})
+        expect(self.page.locator("[name=scope]:checked")).to_have_value(new)
 
     def checks_criteria(self, states: dict[str, str]) -> None:
         self.navigate("Pilot")

@@ -198,6 +198,9 @@ async fn setup_handles_a_scan_and_settings_survive_restore_at_a_new_address() {
     site.run("cluster backup --data-dir site/data --to saved").await;
     stop(setup).await;
 
+    let refusal = site.try_run("setup --dir site --scan listed").await.unwrap_err();
+    assert!(refusal.contains("Containers to scan"), "{refusal}");
+
     std::fs::rename(site.path("site/data"), site.path("lost")).unwrap();
     assert!(
         site.try_run("setup --dir site")

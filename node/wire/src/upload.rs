@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use portcullis_domain::command::{DocumentCommand, ExternalBody, ExternalCommand};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::Digest;
-use portcullis_domain::ledger::ExitPreview;
+use portcullis_domain::ledger::{ExitPreview, OrderEffect};
 use portcullis_domain::manifest::{Manifest, PartyDetails, Personal};
 use portcullis_domain::outcome::Applied;
 use portcullis_domain::report::ReportKind;
@@ -89,6 +89,21 @@ fn first_items(items: impl Iterator<Item = impl ToString>) -> Vec<String> {
         .take(PREVIEW_ITEMS_MAX)
         .map(|item| item.to_string().trim().to_owned())
         .collect()
+}
+
+/// Encodes the effect of a scan order.
+pub fn encode_order_effect(effect: OrderEffect, is_confirmed: bool) -> pb::scan_order_row::Effect {
+    use pb::scan_order_row::Effect;
+    match effect {
+        OrderEffect::Scan => Effect::Scan,
+        OrderEffect::RevokesRelease => Effect::RevokesRelease,
+        OrderEffect::AwaitsDocuments => Effect::AwaitsDocuments,
+        OrderEffect::Settled => Effect::Settled,
+        OrderEffect::Waived => Effect::Waived,
+        OrderEffect::Left | OrderEffect::Mistyped if is_confirmed => Effect::AwaitsDocuments,
+        OrderEffect::Left => Effect::Left,
+        OrderEffect::Mistyped => Effect::Mistyped,
+    }
 }
 
 /// Encodes a row of a gate-out list. The caller adds the line number and text.

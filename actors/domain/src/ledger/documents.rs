@@ -224,10 +224,13 @@ impl Ledger {
         self.record_exit(by, equipment, gate)
     }
 
-    /// Returns whether a container without an open inspection is on hold, or may still need the checks of a withdrawn
-    /// visit.
+    /// Returns whether a container without an open inspection is on hold, has a scan order, or may still need the
+    /// checks of a withdrawn visit.
     pub(super) fn has_pending_controls(&self, equipment: &EquipmentId) -> bool {
-        self.hold_on(equipment).is_some() || self.was_withdrawn(equipment) || self.is_under_agency_hold(equipment)
+        self.hold_on(equipment).is_some()
+            || self.was_withdrawn(equipment)
+            || self.is_under_agency_hold(equipment)
+            || self.waiting_order(equipment).is_some()
     }
 
     /// Returns whether to skip opening a visit: for an empty container returning to a terminal, or a discharge reported

@@ -136,6 +136,11 @@ impl Ledger {
         }
     }
 
+    /// Whether all lanes only observe, and nothing casts suspicion on a container that leaves without a release.
+    pub(super) fn is_ordinary_exit(&self, equipment: &EquipmentId) -> bool {
+        self.is_rule_active(Rule::OrdinaryExitsEndVisits) && self.is_ordinary_exit_ungated(equipment)
+    }
+
     pub(super) fn has_trial_lanes(&self) -> bool {
         self.is_rule_active(Rule::TrialLanesSatisfyNothing)
     }

@@ -6,13 +6,16 @@
 mod canary;
 mod evolve;
 mod observing;
+mod ordinary_exits;
 mod promotion_criteria;
 mod reference;
 mod runs;
 mod trial;
+mod undeclared_exits;
 
 use imbl::OrdMap;
 
+pub(super) use self::undeclared_exits::UndeclaredExits;
 use super::{Activation, Decision, Ledger};
 use crate::base::codec::canonical;
 use crate::base::id::{Digest, EntryNo, LaneId, Principal, Timestamp};

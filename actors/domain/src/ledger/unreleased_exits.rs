@@ -76,7 +76,7 @@ impl Ledger {
         let is_recorded = case.findings.iter().any(|finding| {
             finding.code == FindingCode::LeftUnreleased && finding.facts.as_ref().is_some_and(is_same_gate)
         });
-        let needs_no_alarm = self.alarms.is_full() || self.is_exit_expected(case);
+        let needs_no_alarm = self.alarms.is_full() || self.is_exit_expected(case) || self.is_ordinary_exit(equipment);
         self.is_duplicate_exit(case.no) && (is_alarmed || (is_recorded && needs_no_alarm))
     }
 

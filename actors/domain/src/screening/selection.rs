@@ -153,12 +153,14 @@ pub enum Ground {
     /// The scan budget covers only some containers of this risk, and the draw picked this one. It is not part of the
     /// random sample, because its chance depended on its risk. Before cluster version 7, this was [`Self::Budget`].
     Tie,
+    /// The office's list in this log entry ordered a scan.
+    Order(EntryNo),
 }
 
 canonical!(enum Ground {
     1 => Everything, 2 => Rule(rule), 3 => RuleUnknown(rule), 4 => List(hit), 5 => Unscreened, 6 => Hold,
     7 => Random(channel), 8 => Risk(channel), 9 => Budget, 10 => Manifest, 11 => Referral(channel), 12 => Carried(inspection),
-    13 => NotChecked(partner), 14 => Tie
+    13 => NotChecked(partner), 14 => Tie, 15 => Order(entry)
 });
 
 /// How a scan or an examination counts against the budget.

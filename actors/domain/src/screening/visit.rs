@@ -261,7 +261,8 @@ pub enum Closure {
     /// A scan opened the visit without an announcement, and was later reassigned to another container.
     Identified,
     /// The container left before its release, and that exit counts as its departure. Either the container was cleared
-    /// afterwards, or two officers settled the exit during a cluster recovery. Requires cluster version 6.
+    /// afterwards, or it left unsuspected while all lanes only observed, or two officers settled the exit during a
+    /// cluster recovery. Requires cluster version 6.
     LeftEarly,
 }
 

@@ -4,6 +4,7 @@
 //! the draw, a verifiable random value that is fixed for each visit. A find is contraband discovered in an examination.
 
 mod casework;
+mod orders;
 pub(crate) mod port;
 mod sharing;
 

@@ -5,3 +5,4 @@ list-mass-of-bill = it was read as the mass of the whole bill of lading, and cou
 list-party-placeholder = a placeholder stands for a trader's name
 list-sum-read-as-cargo = the mass in line { $line } equals the sum of the rows above, and was read as more cargo; if it is a total, label it "Total"
 list-sum-read-as-total = the mass in line { $line } equals the sum of the rows above, and was read as a total; if it is cargo, repeat its container number
+scan-orders-limit = at most { $max } scan orders can wait for documents; upload their manifests first

@@ -13,22 +13,24 @@ use crate::frame::{Frame, request_id_field};
 use crate::input_format::{format_decimal_field, parse_decimal, ppm_as_percent};
 use crate::language::say;
 
-/// Returns the share of images that a policy sends to a second analyst. An empty digest selects the active policy.
-async fn second_read_ppm(api: &ApiClient, digest: &[u8]) -> Result<u32, Status> {
+/// Returns a policy's share of second readings, and whether it scans every container. An empty digest selects the
+/// active policy.
+async fn settings(api: &ApiClient, digest: &[u8]) -> Result<(u32, bool), Status> {
     let request = pb::GetPolicyRequest {
         sha256: digest.to_vec().into(),
         consistency: READ_AFTER_WRITE,
     };
     let policy = api.policies().get_policy(request).await?.into_inner().policy;
-    Ok(policy
-        .and_then(|policy| policy.image_review)
-        .map_or(0, |review| review.second_read_ppm))
+    let policy = policy.unwrap_or_default();
+    Ok((
+        policy.image_review.map_or(0, |review| review.second_read_ppm),
+        policy.selection.is_none(),
+    ))
 }
 
-/// Returns, for each candidate, a warning if its share of second readings differs from the active policy's. A candidate
-/// keeps the share that was set when it was trained. If the share was changed since, activating the candidate would
-/// undo that change.
-pub(super) async fn second_read_share_warnings(
+/// Returns, for each candidate, a warning if its settings differ from the active policy's. A candidate keeps the
+/// settings from the time of its training, so activating it would undo a later change.
+pub(super) async fn setting_warnings(
     api: &ApiClient,
     frame: &Frame,
     state: &pb::GetRolloutResponse,
@@ -36,17 +38,27 @@ pub(super) async fn second_read_share_warnings(
     if state.candidates.is_empty() || state.active_name.is_empty() || !frame.may_call("PolicyService/GetPolicy") {
         return Ok(vec![None; state.candidates.len()]);
     }
-    let current = second_read_ppm(api, &[]).await?;
+    let (current, scans_all) = settings(api, &[]).await?;
     let mut warnings = Vec::new();
     for candidate in &state.candidates {
-        let new = second_read_ppm(api, &candidate.policy_sha256).await?;
-        warnings.push((new != current).then(|| {
+        let (new, will_scan_all) = settings(api, &candidate.policy_sha256).await?;
+        let share = (new != current).then(|| {
             say!(
                 "rollout-changes-share",
                 current = ppm_as_percent(current),
                 new = ppm_as_percent(new)
             )
-        }));
+        });
+        let scope = (will_scan_all != scans_all).then(|| match will_scan_all {
+            true => say!("rollout-scans-all"),
+            false => say!("rollout-scans-listed"),
+        });
+        warnings.push(
+            scope
+                .into_iter()
+                .chain(share)
+                .reduce(|scope, share| format!("{scope} {share}")),
+        );
     }
     Ok(warnings)
 }

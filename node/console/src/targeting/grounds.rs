@@ -73,6 +73,7 @@ fn render_ground(ground: &pb::SelectionGround) -> Markup {
         ("hold", _) => say!("ground-earlier-hold"),
         ("random", _) => say!("ground-random"),
         ("risk" | "budget" | "manifest", _) => say!("ground-risk"),
+        ("order", _) => say!("ground-order"),
         ("tie", _) => say!("ground-tie"),
         ("referral", _) => say!("ground-referral"),
         _ => return html! { span lang="en" { (ground.text) } },

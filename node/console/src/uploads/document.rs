@@ -9,7 +9,7 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::document_service_client::DocumentServiceClient;
 
 use super::upload_form::UploadForm;
-use super::{UPLOAD_METHOD, client, columns, results, step_page};
+use super::{UPLOAD_METHOD, client, columns, orders, results, step_page};
 use crate::api_client::ApiClient;
 use crate::controls::{FormDraft, FormError, form_page};
 use crate::formatting::container_number;
@@ -121,6 +121,7 @@ fn preview_page(frame: &Frame, mut draft: FormDraft, preview: &pb::PreviewDocume
                 @if preview.cancels_unlisted { p.caution { (say!("upload-list-cancels")) } }
                 (results::findings(&preview.findings))
                 (columns::screening_warning(&preview.columns))
+                @if preview.scans_need_order { (order_choice(&draft, preview)) }
                 div { button { (say!("upload-list-confirm")) } }
                 @if preview.containers.len() < (preview.total as usize) { p.m { (say!("upload-first-rows", count = preview.containers.len())) } }
                 div.wide tabindex="0" role="group" aria-label=(say!("upload-list")) { (table(&preview.containers)) }
@@ -128,6 +129,23 @@ fn preview_page(frame: &Frame, mut draft: FormDraft, preview: &pb::PreviewDocume
         }
     };
     confirmation_page(frame, &draft, &fields)
+}
+
+/// Asks whether a list orders scans. There is no default, because a forgotten order would release its containers.
+fn order_choice(draft: &FormDraft, preview: &pb::PreviewDocumentResponse) -> Markup {
+    let options = [
+        ("order", say!("orders-choice-order")),
+        ("data", say!("orders-choice-data")),
+    ];
+    html! {
+        @if preview.message_types == ["LIST"] {
+            div.stacked #order-choice role="radiogroup" aria-label=(say!("orders-title")) {
+                @for (value, text) in options {
+                    label { span { input type="radio" name="purpose" value=(value) checked[draft.get("purpose") == value] required; " " (text) } }
+                }
+            }
+        } @else { p.caution #order-choice { (say!("orders-choice-data")) } }
+    }
 }
 
 fn table(containers: &[pb::PreviewedContainer]) -> Markup {
@@ -224,12 +242,25 @@ async fn apply(
     if !preview.columns.is_empty() {
         request.column_mapping = preview.column_mapping;
     }
+    // Order first, so that no container is released on its documents in between.
+    let is_order = draft.get("purpose") == "order";
+    if is_order {
+        let order = orders::request(frame, draft, 1, request.content.clone());
+        client(api).order_scans(order).await?;
+    }
     let applied = DocumentServiceClient::new(api.clone())
         .submit_document(request)
         .await?
         .into_inner();
     let remembered = columns::remember(api, frame, draft, &preview.columns).await;
     let rows = Vec::from_iter(applied.messages.iter().flat_map(|message| message.containers.clone()));
+    // Order again for the visits that the list has just opened, such as that of a returning container.
+    let mut ordered = None;
+    if is_order {
+        let numbers = Vec::from_iter(rows.iter().map(|row| row.equipment_id.as_str())).join("\n");
+        let order = orders::request(frame, draft, 2, numbers.into());
+        ordered = Some(client(api).order_scans(order).await?.into_inner().rows);
+    }
     Ok(html! {
         @for refusal in applied.messages.iter().filter_map(|message| message.refusal.as_ref()) {
             p.problem lang="en" { (format_sentence(&refusal.detail)) }
@@ -237,6 +268,7 @@ async fn apply(
         (remembered)
         (results::findings(&applied.findings))
         (results::table(frame, rows))
+        @if let Some(rows) = ordered { h2 { (say!("orders-title")) } (orders::table(rows, false)) }
     })
 }
 

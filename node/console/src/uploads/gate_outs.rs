@@ -7,7 +7,7 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::gate_out_row::Doubt;
 
-use super::upload_form::UploadForm;
+use super::upload_form::{MAX_NUMBERS_MIB, UploadForm, number_list_fields};
 use super::{UPLOAD_METHOD, client, results, step_page};
 use crate::api_client::ApiClient;
 use crate::controls::{FormDraft, FormError, forbidden, form_page};
@@ -15,23 +15,21 @@ use crate::formatting::container_number;
 use crate::frame::{Frame, View, request_id_field};
 use crate::language::say;
 
-const MAX_LIST_MIB: usize = 2;
 const CONFIRM_PATH: &str = "/uploads/gate-outs/confirm";
 
 pub(super) fn form(draft: &FormDraft) -> Markup {
     html! {
         form.stacked #upload-gate-outs method="post" action="/uploads/gate-outs" enctype="multipart/form-data" {
             (draft.error_and_request_id())
-            p.s.m { (say!("upload-exits-help", limit = MAX_LIST_MIB)) }
-            (draft.text_area("numbers", &say!("upload-exits-numbers"), MAX_LIST_MIB << 20, false))
-            label { span { (say!("upload-exits-file")) } input type="file" name="file"; }
+            p.s.m { (say!("upload-exits-help", limit = MAX_NUMBERS_MIB)) }
+            (number_list_fields(draft))
             div { button { (say!("upload-exits-preview")) } }
         }
     }
 }
 
 pub(super) async fn preview(api: ApiClient, frame: Frame, request: Request) -> Result<Response, Response> {
-    let mut upload = UploadForm::read(&frame, UPLOAD_METHOD, request, MAX_LIST_MIB).await?;
+    let mut upload = UploadForm::read(&frame, UPLOAD_METHOD, request, MAX_NUMBERS_MIB).await?;
     match preview_rows(&api, &upload).await {
         Ok(rows) => return Ok(step_page(&frame, &say!("upload-exits"), &selection_form(&frame, rows))),
         Err(problem) => upload.draft.error = Some(problem),
@@ -45,12 +43,7 @@ pub(super) async fn preview(api: ApiClient, frame: Frame, request: Request) -> R
 }
 
 async fn preview_rows(api: &ApiClient, upload: &UploadForm) -> Result<Vec<pb::GateOutRow>, FormError> {
-    let ((name, file), pasted) = (upload.file("file")?, upload.draft.get_multiline("numbers"));
-    let content = match (name.is_empty(), pasted.is_empty()) {
-        (false, true) => file,
-        (true, false) => pasted.into(),
-        _ => return Err(FormError::Input(say!("upload-exits-one-source"))),
-    };
+    let content = upload.number_list()?;
     Ok(client(api)
         .preview_gate_outs(pb::PreviewGateOutsRequest { content })
         .await?

@@ -5,6 +5,7 @@ use axum::extract::Request;
 use axum::http::StatusCode;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse as _, Response};
+use maud::{Markup, html};
 
 use super::step_page;
 use crate::controls::{FormDraft, FormError, forbidden};
@@ -14,6 +15,8 @@ use crate::multipart::{self, MultipartError, Part};
 
 /// Allowance for text fields and multipart boundaries, on top of the file size limit.
 const OVERHEAD_BYTES: usize = 128 << 10;
+/// The size limit of a list of container numbers.
+pub(super) const MAX_NUMBERS_MIB: usize = 2;
 
 pub(super) struct UploadForm {
     pub(super) draft: FormDraft,
@@ -71,6 +74,16 @@ impl UploadForm {
         self.files.iter().filter_map(selected_file).collect()
     }
 
+    /// Returns the list from [`number_list_fields`].
+    pub(super) fn number_list(&self) -> Result<Bytes, FormError> {
+        let ((name, file), pasted) = (self.file("file")?, self.draft.get_multiline("numbers"));
+        match (name.is_empty(), pasted.is_empty()) {
+            (false, true) => Ok(file),
+            (true, false) => Ok(pasted.into()),
+            _ => Err(FormError::Input(say!("upload-exits-one-source"))),
+        }
+    }
+
     /// Returns the name and content of a single-file field. Both are empty if no file was selected.
     pub(super) fn file(&self, field: &str) -> Result<(String, Bytes), FormError> {
         let mut files = self.files(field);
@@ -78,6 +91,13 @@ impl UploadForm {
             0 | 1 => Ok(files.pop().unwrap_or_default()),
             _ => Err(FormError::Input(say!("upload-too-many"))),
         }
+    }
+}
+
+pub(super) fn number_list_fields(draft: &FormDraft) -> Markup {
+    html! {
+        (draft.text_area("numbers", &say!("upload-exits-numbers"), MAX_NUMBERS_MIB << 20, false))
+        label { span { (say!("upload-exits-file")) } input type="file" name="file"; }
     }
 }
 

@@ -1,16 +1,17 @@
-//! The upload service: manually uploaded documents, scans and gate-out lists (lists of containers that have left the
-//! terminal).
+//! The upload service: manually uploaded documents, scans, scan orders and gate-out lists (lists of containers that
+//! have left the terminal).
 
 use futures::future::try_join_all;
 use portcullis_actors::block_in_place;
 use portcullis_documents::number_list::{self, Doubt, NumberRow};
 use portcullis_documents::table::Locale;
-use portcullis_domain::command::ExternalCommand;
+use portcullis_domain::command::{ExternalBody, ExternalCommand, TargetingCommand};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_edifact::Format;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::upload_service_server::UploadService;
-use portcullis_wire::upload::{decode_gate_out, encode_gate_out_result, encode_gate_out_row};
+use portcullis_wire::upload::{decode_gate_out, encode_gate_out_result, encode_gate_out_row, encode_order_effect};
+use portcullis_wire::write::encode_applied;
 use portcullis_wire::{InvalidField, status};
 use tonic::{Request, Response, Status};
 
@@ -52,6 +53,49 @@ impl UploadService for GrpcServices {
         Box::pin(self.scans.upload(&rpc, request.into_inner()))
             .await
             .map(Response::new)
+    }
+
+    async fn order_scans(
+        &self,
+        request: Request<pb::OrderScansRequest>,
+    ) -> Result<Response<pb::OrderScansResponse>, Status> {
+        let rpc = RpcContext::from_request(&self.core, &request);
+        let mut request = request.into_inner();
+        let context = rpc.resolve_context(&mut request.context)?;
+        let listed = block_in_place(|| read_list(&request.content, self.core.list_locale()))
+            .map_err(|detail| invalid(InvalidField::new("content", detail)))?;
+        let confirmed = request.include_doubtful;
+        let is_included = |row: &NumberRow| confirmed || !matches!(row.doubt, Some(Doubt::Hidden | Doubt::OtherColumn));
+        let included = listed.iter().filter(|row| is_included(row));
+        let containers = included.filter_map(|row| row.number.clone()).collect();
+        let mut command = context.command(ExternalBody::Targeting(TargetingCommand::OrderScans {
+            containers,
+            confirmed,
+        }));
+        // A dry run shows containers of every terminal, so it needs the same grant.
+        self.core.access.authorize_command(&rpc.caller, &mut command)?;
+        let applied = match request.dry_run {
+            true => None,
+            false => Some(encode_applied(&Box::pin(self.core.write(command, &rpc)).await?)),
+        };
+        let view = match self.core.read_ledger(pb::Consistency::Quorum.into(), &rpc).await {
+            Err(error) if applied.is_some() => return Err(status::outcome_unknown(error.message())),
+            read => read?.view,
+        };
+        let rows = listed.into_iter().map(|row| pb::ScanOrderRow {
+            effect: i32::from(match &row.number {
+                Some(number) if is_included(&row) => encode_order_effect(view.ledger.order_effect(number), confirmed),
+                Some(_) => pb::scan_order_row::Effect::Doubtful,
+                None => pb::scan_order_row::Effect::Unspecified,
+            }),
+            equipment_id: row.number.as_ref().map(ToString::to_string).unwrap_or_default(),
+            line: row.line,
+            text: row.text,
+        });
+        Ok(Response::new(pb::OrderScansResponse {
+            applied,
+            rows: rows.collect(),
+        }))
     }
 
     async fn preview_gate_outs(

@@ -251,6 +251,7 @@ fn selection_fields(case: &Case, selection: &Selection) -> Vec<(&'static str, St
             "risk at or above the threshold for {}",
             channel.as_str().replace('_', " ")
         ),
+        Ground::Order(entry) => format!("scan ordered by the list in entry {}", entry.0),
         Ground::Tie => "drawn among equal risks within the scan budget".to_owned(),
         Ground::Budget => "among the highest risks within the scan budget".to_owned(),
         Ground::Manifest => "a finding about its documents".to_owned(),

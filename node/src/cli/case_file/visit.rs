@@ -138,7 +138,9 @@ fn describe_closure(closure: &v1::Closure, inspection: &v1::Inspection) -> Strin
         _ => "without a reported departure",
     };
     match (closure.later_visit, closure.reason.as_str()) {
-        _ if closure.left_early => "at its release or in a recovery, because the container had left already".to_owned(),
+        _ if closure.left_early => {
+            "at its release, in a recovery or while observing, because the container had left already".to_owned()
+        }
         _ if closure.unannounced => format!("{state}, because no document announced the container"),
         _ if closure.identified => format!("{state}, because its scan was assigned to another container"),
         (true, _) => format!("{state}, because the container arrived again"),

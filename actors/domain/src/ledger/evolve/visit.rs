@@ -42,6 +42,7 @@ impl Ledger {
                     findings,
                 ));
                 self.register_bills(inspection);
+                self.match_undeclared_exit(inspection);
                 self.recheck_agency_holds(inspection);
             }
             Event::AnnouncedAgain { inspection, .. }
@@ -56,6 +57,7 @@ impl Ledger {
                     self.archive_documents(inspection, EndReason::Retracted, Some(declaration_index));
                 }
                 self.apply_to_inspection(log_position, inspection, &actor, event);
+                self.match_undeclared_exit(inspection);
                 self.recheck_agency_holds(inspection);
             }
             Event::Departed { inspection, equipment } => {
@@ -70,6 +72,7 @@ impl Ledger {
                 }
                 if is_real_container {
                     self.end_holds(&equipment);
+                    self.end_waiting_order(&equipment);
                     self.raise_frozen_exit_alarm(log_position, &equipment);
                 }
                 if self.is_rule_active(Rule::ReleasesListChecks)
@@ -114,7 +117,13 @@ impl Ledger {
                 let detail = self.exit_cause(case.map(AsRef::as_ref), equipment, gate, facts.as_ref());
                 let is_expected = self.is_rule_active(Rule::ObservedExitsAreExpected)
                     && case.is_some_and(|case| self.is_exit_expected(case));
+                let is_ordinary = self.is_ordinary_exit(equipment);
+                if is_ordinary && event.is_reported_exit() {
+                    self.end_waiting_order(equipment);
+                    self.track_ordinary_exit(equipment, gate);
+                }
                 if !is_expected
+                    && !is_ordinary
                     && !inspection
                         .is_some_and(|no| event.is_reported_exit() && self.add_exit_check(log_position, &actor, no))
                 {

@@ -17,7 +17,7 @@ use crate::freight::routing::{Direction, Routing, search_key};
 use crate::ledger::announcements::document_reference;
 use crate::ledger::documents::earlier_version_index;
 use crate::ledger::exits::{DUPLICATE_EXIT_WINDOW_MS, is_exit_allowed};
-use crate::ledger::unreleased_exits::unreleased_exit;
+use crate::ledger::unreleased_exits::{at_gate, unreleased_exit};
 use crate::ledger::validation::{check_reason, invalid_field};
 use crate::ledger::visits::EndedVisit;
 use crate::ledger::{Decision, Ledger, RESPONSE_RETENTION_MS};
@@ -289,7 +289,11 @@ impl Ledger {
 
     /// Returns whether the container is empty and the document refers to no held bill.
     pub(in crate::ledger) fn is_empty_without_held_bill(&self, content: &PackedManifest) -> bool {
-        is_plausibly_empty(content) && possible_bills(content).all(|bill| self.holds_on_bill(&bill).next().is_none())
+        is_plausibly_empty(content) && !self.names_held_bill(content)
+    }
+
+    fn names_held_bill(&self, content: &PackedManifest) -> bool {
+        possible_bills(content).any(|bill| self.holds_on_bill(&bill).next().is_some())
     }
 
     fn decide_exit_without_visit(&self, equipment: &EquipmentId, report: &Report) -> Result<Decision, Refusal> {
@@ -297,12 +301,18 @@ impl Ledger {
             return Decision::no_change(Answer::Done);
         }
         let (alarm, gate) = (AlarmKey::Exit(equipment.clone()), report.remark.clone());
+        let is_ordinary = self.is_ordinary_exit(equipment);
         let event = match self.ended_visits(equipment).last() {
-            Some(EndedVisit { inspection, .. }) => {
+            // The exit's own event does not carry the bills.
+            _ if is_ordinary && self.names_held_bill(&report.content) => {
+                let exit = detail!("exit-without-visit", container = equipment);
+                self.exit_alarm_event(alarm, &at_gate(exit, &gate, None))
+            }
+            Some(EndedVisit { inspection, .. }) if !is_ordinary => {
                 let detail = detail!("exit-after-visit", container = equipment, inspection, gate);
                 self.exit_alarm_event(alarm, &detail)
             }
-            None => {
+            _ => {
                 let is_repeated = self.is_repeated_exit(None, equipment, &gate);
                 unreleased_exit(None, equipment.clone(), gate, is_repeated).event
             }

@@ -179,7 +179,11 @@ impl Ledger {
 
     pub(in crate::ledger) fn next_early_exit_closure(&mut self) -> Option<Event> {
         while let Some(no) = self.reconciliation.releases.to_recheck.get_min().copied() {
-            if let due @ Some(_) = self.cases.get(no).and_then(|case| self.early_exit_closure_event(case)) {
+            if let Some(case) = self.cases.get(no)
+                && let due @ Some(_) = self
+                    .early_exit_closure_event(case)
+                    .or_else(|| self.ordinary_exit_closure(case))
+            {
                 return due;
             }
             self.reconciliation.releases.to_recheck.remove(&no);

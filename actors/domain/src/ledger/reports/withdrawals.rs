@@ -226,9 +226,12 @@ impl Ledger {
             match ground {
                 Ground::List(hit) if self.is_withdrawn(&Cause::List(hit.list.clone())) => {}
                 Ground::NotChecked(_) => {}
-                Ground::Everything | Ground::Budget | Ground::Tie | Ground::Random(_) | Ground::Risk(Channel::Scan) => {
-                    needs_scan = true
-                }
+                Ground::Everything
+                | Ground::Order(_)
+                | Ground::Budget
+                | Ground::Tie
+                | Ground::Random(_)
+                | Ground::Risk(Channel::Scan) => needs_scan = true,
                 _ => return None,
             }
         }

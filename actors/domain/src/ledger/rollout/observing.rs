@@ -88,11 +88,7 @@ impl Ledger {
         match case.stage.lane().filter(|_| !case.is_before_pass()) {
             Some(lane) => self.is_observe_only(lane),
             // All passes were aborted or, before cluster version 6, the scan came from a scanner without a lane.
-            None => {
-                let mut lanes = self.lanes().filter(|(_, lane)| lane.spec.terminal == case.terminal);
-                lanes.next().is_some_and(|(id, _)| self.is_observe_only(id))
-                    && lanes.all(|(id, _)| self.is_observe_only(id))
-            }
+            None => self.only_observes(Some(&case.terminal)),
         }
     }
 

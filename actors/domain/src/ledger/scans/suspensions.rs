@@ -79,7 +79,7 @@ impl Ledger {
 
     fn suspend_for_alarm(&mut self, alarm: &AlarmKey, facts: &Detail) {
         let (containers, detail) = match alarm {
-            _ if self.only_observes() => return,
+            _ if self.only_observes(None) => return,
             AlarmKey::Exit(container) if facts.find("exit-from-other-terminal").is_some() => {
                 (vec![container.clone()], detail!("doubt-exit-elsewhere", alarm))
             }
@@ -104,7 +104,7 @@ impl Ledger {
     /// Passes a suspicion about the ended visit `from` to the next one. If that is already past its selection, an
     /// officer decides.
     fn carry_suspicion(&mut self, from: InspectionNo, container: &EquipmentId, suspicion: Tier) {
-        if self.only_observes() || container.is_placeholder() {
+        if self.only_observes(None) || container.is_placeholder() {
             return;
         }
         let can_inherit = |case: &Inspection| {
@@ -132,11 +132,6 @@ impl Ledger {
                 self.carry_over_controls(from, container, &controls);
             }
         }
-    }
-
-    /// Whether all lanes observe, so that the port's existing process decides.
-    fn only_observes(&self) -> bool {
-        !self.lanes.is_empty() && self.lanes.keys().all(|lane| self.is_observe_only(*lane))
     }
 
     pub(in crate::ledger) fn next_doubt_event(&mut self) -> Option<Event> {

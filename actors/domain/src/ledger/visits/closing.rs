@@ -93,7 +93,7 @@ impl Ledger {
                 self.scans.detach(recorded.scan.id, no);
             }
         } else if *closure == Closure::LeftEarly && !cleared {
-            // Two officers resolved the exit during the recovery from a backup, so the next visit inherits nothing.
+            // The exit was ordinary, or two officers resolved it during a recovery, so the next visit inherits nothing.
             self.departures.add(case.equipment.clone(), no, position.at);
         } else if !cleared {
             self.carry_over_selection(no, position.at);

@@ -140,10 +140,30 @@ fn container_held_before_switch_to_observe_only_raises_exit_alarm(version: Versi
     assert!(alarms(&mut port).contains(&format!("exit:{CONTAINER}")));
 }
 
-/// The alarm is needed because the container may have bypassed the scanner, and no officer would notice: the case is
-/// not in any officer's queue.
+#[test]
+fn an_unordered_scan_is_still_read_after_a_quiet_exit() {
+    for (verdict, is_late) in [(Clear, false), (Suspicious, true)] {
+        let mut port = pilot_port(Version::NEWEST);
+        let mut listed = (**port.ledger.policy().unwrap().1).clone();
+        listed.selection = Some(portcullis_domain::selection::SelectionPolicy::with_budget(0));
+        port.adopt(listed);
+        for lane in Vec::from_iter(port.ledger.lanes().map(|(lane, _)| lane)) {
+            set_observe_only(&mut port, lane);
+        }
+        assert_eq!(declare_and_scan(&mut port, 1, CONTAINER, CLEAN), Stage::UnderReview);
+        gate_out(&mut port, CONTAINER);
+        assert!(port.ledger.open_inspection(&id(CONTAINER)).is_none());
+        read_image(&mut port, verdict);
+        assert_eq!(
+            alarms(&mut port),
+            Vec::from_iter(is_late.then(|| format!("late:{CONTAINER}")))
+        );
+        port.assert_consistent();
+    }
+}
+
 #[apply(from_v6!)]
-fn an_exit_before_the_scan_raises_an_alarm_even_if_all_lanes_observe(version: Version) {
+fn an_unscanned_exit_while_all_lanes_observe_alarms_only_in_version_6(version: Version) {
     let mut port = pilot_port(version);
     let lanes = Vec::from_iter(port.ledger.lanes().map(|(lane, _)| lane));
     for lane in lanes {
@@ -152,7 +172,10 @@ fn an_exit_before_the_scan_raises_an_alarm_even_if_all_lanes_observe(version: Ve
     declare(&mut port, CONTAINER, "M");
     port.profile_and_select(CONTAINER);
     gate_out(&mut port, CONTAINER);
-    assert!(alarms(&mut port).contains(&format!("exit:{CONTAINER}")));
+    let is_alarmed = version == Version::V6;
+    assert_eq!(alarms(&mut port).contains(&format!("exit:{CONTAINER}")), is_alarmed);
+    assert_eq!(port.ledger.open_inspection(&id(CONTAINER)).is_some(), is_alarmed);
+    port.assert_consistent();
 }
 
 #[apply(from_v6!)]
