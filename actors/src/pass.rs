@@ -130,7 +130,10 @@ impl ActivePass {
                 let image = evidence.iter().find(|item| item.modality == view)?;
                 self.sessions.get(&image.readings.as_ref()?.device)?.fingerprint()
             });
-        let scan = Scan::of_live_pass(lane, (inspection, pass), self.equipment.clone(), fingerprint);
+        let mut scan = Scan::of_live_pass(lane, (inspection, pass), self.equipment.clone(), fingerprint);
+        scan.streamed.counts = evidence
+            .iter()
+            .find_map(|item| self.sessions.get(&item.readings.as_ref()?.device)?.counts_fingerprint());
         ActorBody::live_pass(inspection, scan, evidence)
     }
 

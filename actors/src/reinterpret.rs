@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use portcullis_detectors::radiation::health;
 use portcullis_detectors::radiography::ImageScoring;
 use portcullis_detectors::{DeclaredContainer, LearnedModels, algorithm};
 use portcullis_domain::codec::from_bytes;
@@ -209,6 +210,14 @@ impl Replay<'_> {
                 true => session.push_pre_pass(VerifiedReading { signed, reading }),
                 false => session.push_sample(VerifiedReading { signed, reading }, declared, pre_pass),
             }
+        }
+        // The health check may have used the background of an earlier pass, so it is not repeated.
+        for item in recorded
+            .findings
+            .iter()
+            .filter(|item| item.finding.field == health::FIELD)
+        {
+            session.add_finding_at(item.sample, item.finding.clone());
         }
         session.end(declared);
         Ok(session)

@@ -6,6 +6,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use portcullis_detectors::algorithm::{self, Algorithm, Input};
+use portcullis_detectors::radiation::health;
 use portcullis_detectors::radiography::ImageScoring;
 use portcullis_detectors::{DeclaredContainer, Interpretation, Interpreter, Trajectory, fingerprint};
 use portcullis_domain::codec::to_bytes;
@@ -136,6 +137,8 @@ pub(crate) struct SensorSession {
     algorithm_input: Vec<ReadingContent>,
     /// The image so far, kept for its fingerprint.
     strips: Vec<ImageStrip>,
+    /// A portal's samples so far, without spectra, kept for their fingerprint and the health check.
+    counts: Vec<RadiationSample>,
 }
 
 impl SensorSession {
@@ -174,6 +177,7 @@ impl SensorSession {
             algorithms: Vec::new(),
             algorithm_input: Vec::new(),
             strips: Vec::new(),
+            counts: Vec::new(),
         };
         for reading in pre_pass.take() {
             session.push_pre_pass(reading);
@@ -350,9 +354,31 @@ impl SensorSession {
         self.bytes += stored_size(&reading.signed);
         self.accepted_count += 1;
         self.readings.push(reading.signed);
-        if let ReadingContent::ImageStrip(strip) = reading.reading.content {
-            self.strips.push(strip);
+        match reading.reading.content {
+            ReadingContent::ImageStrip(strip) => self.strips.push(strip),
+            ReadingContent::Radiation(mut sample) => {
+                sample.detectors.iter_mut().for_each(|item| item.spectrum = None);
+                self.counts.push(sample);
+            }
+            _ => {}
         }
+    }
+
+    /// Adds the findings that a portal's counts would have in a file. Call this before [`Self::end`].
+    pub(crate) fn check_portal_health(&mut self) {
+        if let Interpreter::Radiation {
+            backgrounds,
+            running: Some(_),
+        } = &self.interpreter
+        {
+            for finding in block_in_place(|| health::findings(&self.counts, backgrounds)) {
+                self.add_finding_at(SampleNo(0), finding);
+            }
+        }
+    }
+
+    pub(crate) fn counts_fingerprint(&self) -> Option<Digest> {
+        fingerprint::of_counts(&self.counts)
     }
 
     /// Returns the fingerprint of the sensor's image, if it sent one.

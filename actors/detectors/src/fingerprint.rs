@@ -1,7 +1,9 @@
-//! Perceptual hashing of X-ray images, from files or strips. See `docs/adr/scans.md` for accuracy measurements.
+//! Fingerprints of X-ray images and portal counts. See `docs/adr/scans.md` for accuracy measurements.
+
+use std::collections::BTreeSet;
 
 use portcullis_domain::id::Digest;
-use portcullis_domain::reading::ImageStrip;
+use portcullis_domain::reading::{ImageStrip, RadiationSample};
 use portcullis_domain::scan::Fingerprint;
 
 use crate::algorithm::PIXELS_MAX;
@@ -11,6 +13,8 @@ use crate::algorithm::image::{copy_pixels, is_complete};
 const COLUMNS: usize = 64;
 /// Height of that grid.
 const ROWS: usize = 32;
+/// With this much noise, a pass matches one of 100,000 others by chance less than once in 10^9 times.
+const COUNTS_BITS_MIN: u32 = 48;
 
 /// Returns the perceptual hash of a row-major image, falling back to an exact hash of its pixels.
 ///
@@ -37,6 +41,22 @@ pub fn of_strips(strips: &[ImageStrip]) -> Option<Fingerprint> {
         copy_pixels(strip, strip.energies.last()?, &mut pixels, width);
     }
     Some(of_pixels(width, height, &pixels))
+}
+
+/// Returns the digest of a pass's gross counts, or `None` if two passes could have the same ones by chance.
+pub fn of_counts(samples: &[RadiationSample]) -> Option<Digest> {
+    let counts = samples
+        .iter()
+        .flat_map(|sample| &sample.detectors)
+        .map(|item| item.counts);
+    // Two Poisson counts with mean n are equal with a probability of about 1 / (3.5 sqrt(n)). Repeated values are left
+    // out, because a portal may round or hold its counts.
+    let distinct = BTreeSet::from_iter(counts.clone());
+    let bits: u32 = distinct
+        .iter()
+        .filter_map(|count| Some(count.saturating_mul(12).checked_ilog2()? / 2))
+        .sum();
+    (bits >= COUNTS_BITS_MIN).then(|| Digest::of(&Vec::from_iter(counts.flat_map(u64::to_le_bytes))))
 }
 
 /// Returns a fingerprint that matches only fingerprints built from the same digest.
@@ -77,4 +97,35 @@ fn perceptual(width: usize, height: usize, pixels: &[u16]) -> Option<Fingerprint
     // Uniformly white areas, as in a noiseless image of an empty container, give zero coefficients. With too many
     // zeros, different images would get similar hashes.
     (nonzero_coefficients >= 320).then_some(Fingerprint(bits))
+}
+
+#[cfg(test)]
+mod tests {
+    use portcullis_domain::reading::{DetectorCounts, RadiationKind};
+
+    use super::*;
+
+    fn digest(counts: impl IntoIterator<Item = u64>) -> Option<Digest> {
+        let sample = |counts| RadiationSample {
+            real_time_us: 200_000,
+            detectors: vec![DetectorCounts {
+                name: "g".to_owned(),
+                kind: RadiationKind::Gamma,
+                live_time_us: 200_000,
+                counts,
+                spectrum: None,
+                windows: Vec::new(),
+                description: Default::default(),
+            }],
+        };
+        of_counts(&Vec::from_iter(counts.into_iter().map(sample)))
+    }
+
+    #[test]
+    fn only_counts_that_cannot_recur_by_chance_have_a_fingerprint() {
+        assert_ne!(digest(400..410).unwrap(), digest((400..410).rev()).unwrap());
+        assert_eq!(digest([12_000, 14]), None);
+        assert_eq!(digest([400; 100]), None);
+        assert_eq!(digest((0..100).map(|sample| sample % 3)), None);
+    }
 }

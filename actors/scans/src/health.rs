@@ -3,16 +3,14 @@
 
 use std::collections::BTreeMap;
 
-use portcullis_detectors::n42::{
-    self, DetectorKind, DetectorSample, RadiationRecord, Sample, SampleClass, SpectrumRetention,
-};
+use portcullis_detectors::n42::{self, RadiationRecord, Sample, SampleClass, SpectrumRetention};
+use portcullis_detectors::radiation::health;
 use portcullis_detectors::weighbridge::ASSUMED_VEHICLE_KG;
-use portcullis_domain::detail::Detail;
 use portcullis_domain::evidence::{DetectionCapability, EVIDENCE_FINDINGS_MAX, Modality, SampleFinding, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::SampleNo;
 use portcullis_domain::ledger::Ledger;
-use portcullis_domain::reading::{DetectorMaterial, ReadingContent, SourceDocument};
+use portcullis_domain::reading::{RadiationKind, RadiationSample, ReadingContent, SourceDocument};
 use portcullis_domain::scan::{FINDINGS_MAX, FileKind, PassTiming, Scan};
 use portcullis_domain::version::Rule;
 use portcullis_domain::{detail, manifest, mutant};
@@ -20,18 +18,6 @@ use portcullis_domain::{detail, manifest, mutant};
 use crate::device_file::{self, DeviceFile};
 use crate::recording::Recording;
 use crate::subject::SensorResult;
-
-/// The plausible background of a portal's best plastic panel, in counts/s. Recorded panels have about 400.
-const PANEL_BACKGROUND_RATES: std::ops::RangeInclusive<f64> = 50.0..=20_000.0;
-/// A detector is stuck if Poisson counts would repeat as often with a lower probability than this.
-const REPEAT_PROBABILITY_MIN: f64 = 1e-11;
-/// The count rate is compared with the background over this time.
-const SHADOW_WINDOW_S: f64 = 2.4;
-/// A neutron burst exceeds the median sample by this many standard deviations.
-const BURST_SIGMAS: f64 = 10.0;
-const SIGNIFICANT_COUNTS: u64 = 20;
-/// No truck shields a detector down to this share of its background. Recorded trucks leave about 0.8.
-const SHADOW_SHARE_MIN: f64 = 0.2;
 
 /// The time that a pass in an N42 file covers.
 #[derive(Debug, Clone, Copy)]
@@ -142,14 +128,19 @@ fn portal_findings(record: &RadiationRecord, separate_background: Option<&Radiat
     } else {
         FindingCode::PortalGammaAlarm
     };
-    [
-        (FindingCode::DeviceFault, portal_fault(record, separate_background)),
-        (FindingCode::NeutronAlarm, neutron_burst(record, separate_background)),
-        (alarm_code, alarm),
-    ]
-    .into_iter()
-    .filter_map(|(code, detail)| Some(Finding::typed(code, "device", detail?)))
-    .collect()
+    let mut findings = health::findings(
+        &to_readings(pass_samples(record)),
+        &background_samples(record, separate_background),
+    );
+    if status.has_fault {
+        findings.retain(|item| item.code != FindingCode::DeviceFault);
+        findings.insert(
+            0,
+            Finding::typed(FindingCode::DeviceFault, health::FIELD, detail!("portal-reports-fault")),
+        );
+    }
+    findings.extend(alarm.map(|detail| Finding::typed(alarm_code, health::FIELD, detail)));
+    findings
 }
 
 fn payload_kg(bytes: &[u8]) -> Option<u32> {
@@ -171,100 +162,28 @@ fn pass_samples(record: &RadiationRecord) -> impl Iterator<Item = &Sample> {
         .filter(|sample| matches!(sample.class, SampleClass::Foreground | SampleClass::Unspecified))
 }
 
-fn by_gamma_detector<'a>(samples: impl Iterator<Item = &'a Sample>) -> BTreeMap<&'a str, Vec<&'a DetectorSample>> {
-    let mut series = BTreeMap::<_, Vec<_>>::new();
-    for item in samples
-        .flat_map(|sample| &sample.detectors)
-        .filter(|item| item.kind == DetectorKind::Gamma)
-    {
-        series.entry(item.detector.as_str()).or_default().push(item);
-    }
-    series
-}
-
-fn live_time_s(series: &[&DetectorSample]) -> f64 {
-    series
-        .iter()
-        .filter_map(|item| item.live_time_us.or(item.real_time_us))
-        .map(|us| us as f64 / 1e6)
-        .sum()
-}
-
-/// Returns the counts per second, or `None` if the samples have no times.
-fn count_rate(series: &[&DetectorSample]) -> Option<f64> {
-    Some(series.iter().map(|item| item.counts as f64).sum::<f64>() / live_time_s(series))
-        .filter(|rate| rate.is_finite())
-}
-
-/// Returns whether a run of equal samples is too long for chance.
-fn is_stuck(run: &[&DetectorSample]) -> bool {
-    let repeat_probability = 1.0 / (std::f64::consts::TAU * run[0].counts as f64).sqrt();
-    run[0].counts >= SIGNIFICANT_COUNTS
-        && libm::pow(repeat_probability, (run.len() - 1) as f64) < REPEAT_PROBABILITY_MIN
-}
-
-/// Finds a neutron burst in a pass without a neutron background. The interpreter then takes the background from one end
-/// of the pass, and misses a source at that end.
-fn neutron_burst(record: &RadiationRecord, separate_background: Option<&RadiationRecord>) -> Option<Detail> {
-    fn neutron_detectors(sample: &Sample) -> Vec<&DetectorSample> {
-        sample
-            .detectors
-            .iter()
-            .filter(|item| item.kind == DetectorKind::Neutron)
-            .collect()
-    }
-    let embedded = record
-        .samples
-        .iter()
-        .filter(|sample| sample.class == SampleClass::Background);
-    let mut backgrounds = embedded.chain(separate_background.into_iter().flat_map(|file| &file.samples));
-    if backgrounds.any(|sample| !neutron_detectors(sample).is_empty()) {
-        return None;
-    }
-    let samples = pass_samples(record).map(neutron_detectors);
-    let mut rates = Vec::from_iter(samples.filter_map(|items| Some((count_rate(&items)?, live_time_s(&items)))));
-    rates.sort_by(|left, right| left.0.total_cmp(&right.0));
-    let median = rates.get(rates.len().saturating_sub(1) / 2)?.0;
-    let is_burst =
-        |&(rate, seconds): &(f64, f64)| (rate - median) * seconds > BURST_SIGMAS * (median * seconds + 1.0).sqrt();
-    rates.iter().any(is_burst).then(|| detail!("portal-neutron-burst"))
-}
-
-fn portal_fault(record: &RadiationRecord, separate_background: Option<&RadiationRecord>) -> Option<Detail> {
-    if record.status.has_fault {
-        return Some(detail!("portal-reports-fault"));
-    }
-    let samples = &separate_background.unwrap_or(record).samples;
-    let mut background = by_gamma_detector(samples.iter().filter(|sample| sample.class == SampleClass::Background));
-    if let Some(unmarked) = separate_background.filter(|_| background.is_empty()) {
-        background = by_gamma_detector(pass_samples(unmarked));
-    }
-    let panels = background
-        .values()
-        .filter(|series| series[0].description.material == Some(DetectorMaterial::Pvt));
-    let best_rate = panels.filter_map(|series| count_rate(series)).reduce(f64::max);
-    if let Some(rate) = best_rate.filter(|rate| !PANEL_BACKGROUND_RATES.contains(rate)) {
-        return Some(detail!("portal-background-implausible", rate = rate as u64));
-    }
-    let pass = by_gamma_detector(pass_samples(record));
-    if !pass.is_empty() && pass.values().flatten().all(|item| item.counts == 0) {
-        return Some(detail!("portal-counts-low"));
-    }
-    pass.into_iter().find_map(|(name, series)| {
-        let mut runs = series.chunk_by(|left, right| left.counts == right.counts);
-        if runs.any(is_stuck) {
-            return Some(detail!("portal-counts-stuck"));
+/// Returns the background of each kind of radiation. A separate file takes precedence, and need not mark its samples.
+fn background_samples(record: &RadiationRecord, separate: Option<&RadiationRecord>) -> Vec<RadiationSample> {
+    let marked = |file: &RadiationRecord| {
+        to_readings(
+            file.samples
+                .iter()
+                .filter(|sample| sample.class == SampleClass::Background),
+        )
+    };
+    let mut samples = marked(record);
+    if let Some(file) = separate {
+        for sample in &mut samples {
+            sample.detectors.retain(|item| item.kind == RadiationKind::Neutron);
         }
-        let rate_min = SHADOW_SHARE_MIN * count_rate(background.get(name)?)?;
-        let is_low = |part: &[&DetectorSample]| {
-            rate_min * live_time_s(part) >= SIGNIFICANT_COUNTS as f64 && count_rate(part) < Some(rate_min)
-        };
-        let window = (SHADOW_WINDOW_S * series.len() as f64 / live_time_s(&series)).round() as usize;
-        series
-            .windows(window.clamp(1, series.len()))
-            .any(is_low)
-            .then(|| detail!("portal-counts-low"))
-    })
+        let own = Some(marked(file)).filter(|own| !own.is_empty());
+        samples.extend(own.unwrap_or_else(|| to_readings(pass_samples(file))));
+    }
+    samples
+}
+
+fn to_readings<'a>(samples: impl Iterator<Item = &'a Sample>) -> Vec<RadiationSample> {
+    samples.cloned().map(RadiationSample::from).collect()
 }
 
 impl SensorResult {

@@ -15,7 +15,7 @@ use portcullis_domain::inspection::{Inspection, Stage};
 use portcullis_domain::lane::{DeviceKind, Lane};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::message::{Steer, ToDevice};
-use portcullis_domain::version::Version;
+use portcullis_domain::version::{Rule, Version};
 use tokio::time::Instant;
 use tracing::{debug, warn};
 
@@ -237,10 +237,13 @@ impl LaneActor {
             manifest: &case.manifest,
             equipment: &case.equipment,
         };
-        match pass.sessions.get_mut(id) {
-            Some(session) if !session.ended => session.end(declared),
-            _ => return,
+        let Some(session) = pass.sessions.get_mut(id).filter(|session| !session.ended) else {
+            return;
+        };
+        if self.context.ledger().is_rule_active(Rule::DevicesProveHealth) {
+            session.check_portal_health();
         }
+        session.end(declared);
         let complete = pass.is_complete();
         let large_session = pass
             .sessions

@@ -718,6 +718,11 @@ pub(super) fn gamma_sample(gamma: u64) -> RadiationSample {
     portal_sample(gamma, 1)
 }
 
+/// Returns sample number `sample` of a pass. Its counts vary, because a portal with constant ones is stuck.
+pub(super) fn pass_sample(gamma: u64, sample: u32) -> ReadingContent {
+    ReadingContent::Radiation(gamma_sample(gamma + u64::from(sample % 2)))
+}
+
 /// Containers with this owner code emit gamma rays and neutrons.
 pub(super) const RADIOACTIVE_OWNER_CODE: &str = "HOTU";
 
@@ -803,9 +808,10 @@ async fn measure_pass(
                 }
                 let is_radioactive = equipment.as_str().starts_with(RADIOACTIVE_OWNER_CODE);
                 let counts = if is_radioactive {
-                    portal_sample(5_000, 80)
+                    portal_sample(5_000 + u64::from(sample % 2), 80)
                 } else {
-                    gamma_sample(480 + u64::from(sample * 7 % 13))
+                    // Equal counts for two containers would be a copy.
+                    gamma_sample(480 + u64::from(sample * 7 % 13) + (inspection.0 >> (sample - 1)) % 2)
                 };
                 let content = ReadingContent::Radiation(counts);
                 device.send_reading(Some(inspection), sample, content).await;

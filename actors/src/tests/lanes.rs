@@ -254,7 +254,7 @@ async fn forged_replayed_and_misdirected_readings_are_rejected_with_findings() {
     );
     for sample in 2..=12 {
         portal
-            .send_reading(Some(inspection), sample, ReadingContent::Radiation(gamma_sample(500)))
+            .send_reading(Some(inspection), sample, pass_sample(500, sample))
             .await;
     }
     portal.send(FromDevice::PassEnded { inspection, pass }).await;
@@ -357,11 +357,7 @@ async fn arrival_without_a_call_up_is_claimed_once_the_manifest_is_scored() {
     assert_eq!(inspection, inspection_no);
     for sample in 1..=20 {
         device
-            .send_reading(
-                Some(inspection_no),
-                sample,
-                ReadingContent::Radiation(gamma_sample(500)),
-            )
+            .send_reading(Some(inspection_no), sample, pass_sample(500, sample))
             .await;
     }
     device.send(FromDevice::PassEnded { inspection, pass }).await;
@@ -685,7 +681,7 @@ async fn mid_pass_background_does_not_invalidate_the_next_pass() {
                 let background = ReadingContent::RadiationBackground(gamma_sample(500));
                 portal.send_reading(None, 0, background).await;
             }
-            let counts = ReadingContent::Radiation(gamma_sample(500));
+            let counts = pass_sample(500, sample);
             portal.send_reading(Some(inspection), sample, counts).await;
         }
         portal.send(FromDevice::PassEnded { inspection, pass }).await;

@@ -19,7 +19,7 @@ async fn expect_report(device: &mut TestDevice) -> PassReport {
 
 async fn send_samples(portal: &mut TestDevice, inspection: InspectionNo, samples: u32) {
     for sample in 1..=samples {
-        let content = ReadingContent::Radiation(gamma_sample(500));
+        let content = pass_sample(500, sample);
         portal.send_reading(Some(inspection), sample, content).await;
     }
 }

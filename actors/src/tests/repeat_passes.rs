@@ -1,5 +1,6 @@
 //! Tests of containers that arrive at a lane after they have been decided.
 
+use portcullis_domain::checks::{CheckState, NotMadeReason};
 use portcullis_domain::command::ExternalBody;
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::InspectionNo;
@@ -20,7 +21,7 @@ async fn run_portal_pass(portal: &mut TestDevice, gamma: u64) {
     }
     for sample in 1..=PORTAL_SAMPLES {
         portal
-            .send_reading(Some(inspection), sample, ReadingContent::Radiation(gamma_sample(gamma)))
+            .send_reading(Some(inspection), sample, pass_sample(gamma, sample))
             .await;
     }
     portal.send(FromDevice::PassEnded { inspection, pass }).await;
@@ -119,4 +120,48 @@ async fn barrier_opens_when_an_officer_releases_the_waiting_container() {
         reason: "the camera misread".to_owned(),
     });
     assert_eq!(next_barrier_order(&mut controller).await, (inspection_no, true));
+}
+
+#[tokio::test(start_paused = true)]
+async fn copied_or_stuck_counts_pass_no_radiation_check() {
+    let cluster = TestCluster::new();
+    cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
+    let _node = cluster.start_leader().await;
+    cluster.wait_until_running(&ActorKey::Lane(LANE)).await;
+    cluster.activate_newest_version();
+    spawn_sensor(
+        TestDevice::attach(&cluster, LANE, "scale-1").await,
+        Modality::Weighbridge,
+    );
+    spawn_sensor(TestDevice::attach(&cluster, LANE, "camera-1").await, Modality::Ocr);
+    let mut portal = TestDevice::attach(&cluster, LANE, "portal-1").await;
+    let _barrier_orders = spawn_controller(TestDevice::attach(&cluster, LANE, "controller-1").await);
+    for (container, period, state) in [
+        (CONTAINER, 13, CheckState::Passed),
+        ("TCLU7654320", 1, CheckState::NotMade(NotMadeReason::DeviceFault)),
+        ("TEMU3412100", 13, CheckState::NotMade(NotMadeReason::Ambiguous)),
+    ] {
+        cluster.announce(container);
+        let (inspection, pass) = portal.expect_start().await;
+        for _ in 0..4 {
+            portal
+                .send_reading(None, 0, ReadingContent::RadiationBackground(gamma_sample(500)))
+                .await;
+        }
+        for sample in 1..=PORTAL_SAMPLES {
+            let counts = ReadingContent::Radiation(gamma_sample(480 + u64::from(sample % period)));
+            portal.send_reading(Some(inspection), sample, counts).await;
+        }
+        portal.send(FromDevice::PassEnded { inspection, pass }).await;
+        cluster
+            .wait_until(&format!("the radiation check to be {state:?}"), |ledger| {
+                let case = ledger.inspection(inspection).unwrap();
+                ledger.may_leave(case) == (state == CheckState::Passed)
+                    && ledger
+                        .checks(case)
+                        .iter()
+                        .any(|check| check.kind.name() == "radiation" && check.state == state)
+            })
+            .await;
+    }
 }

@@ -32,10 +32,11 @@ const IDLE_LINES_MS: [u64; 2] = [20_000, 10_000];
 
 /// Bytes that a source appends to a file.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct FileWrite {
-    pub(crate) at_ms: u64,
+pub struct FileWrite {
+    /// When the bytes are due.
+    pub at_ms: u64,
     /// `None` for a document, which goes straight to a node.
-    pub(crate) scanner: Option<String>,
+    pub scanner: Option<String>,
     name: String,
     /// Written first if the file is new.
     header: &'static str,
@@ -304,11 +305,11 @@ pub(crate) fn render(story: &Story, traffic: &Traffic, images: &mut Images) -> R
 }
 
 /// Creates the folders, mappings and configuration of a gateway in `root`. Returns the configuration's path.
-pub(crate) fn configure_gateway(story: &Story, root: &Path) -> Result<PathBuf> {
+pub(crate) fn configure_gateway(story: &Story, devices: &[Source], root: &Path) -> Result<PathBuf> {
     let mut config = "state_dir = 'state'\nincomplete_timeout_s = 15\ntime_zone = 'UTC'\n".to_owned();
     for (lane, source) in story
         .lanes()
-        .flat_map(|lane| Source::DEVICES.map(|source| (lane, source)))
+        .flat_map(|lane| devices.iter().map(move |source| (lane, *source)))
     {
         let name = source.scanner(lane);
         fs::create_dir(root.join(&name))?;
@@ -340,7 +341,8 @@ impl FileWrite {
         [self.header.as_bytes(), &self.bytes].concat()
     }
 
-    pub(crate) fn apply(&self, folder: &Path) -> Result<()> {
+    /// Writes the bytes to the scanner's folder.
+    pub fn apply(&self, folder: &Path) -> Result<()> {
         let append = |path: &Path, bytes: &[u8]| {
             let mut file = File::options().create(true).append(true).open(path)?;
             file.write_all(bytes)?;

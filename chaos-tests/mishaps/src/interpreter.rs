@@ -10,6 +10,7 @@ use portcullis_domain::id::Digest;
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::manifest::Manifest;
+use portcullis_domain::policy::Policy;
 use portcullis_domain::scan::{Analysis, FINDINGS_MAX, FileKind, Fingerprint, Scan, sensor_device};
 use portcullis_scans::originals::{Originals, ScanSubject, SensorResult};
 use portcullis_wire::scan::Submission;
@@ -109,6 +110,19 @@ impl Interpreter {
     /// Returns the fingerprint that a live lane computes for a record's image.
     pub(crate) fn fingerprint_of_strips(&mut self, submission: &Submission) -> Option<Fingerprint> {
         portcullis_detectors::fingerprint::of_strips(&decode(&mut self.cache, submission).1.originals.first_image()?)
+    }
+
+    /// Returns the readings that a live device would send instead of a record.
+    pub(crate) fn readings(&mut self, policy: &Policy, case: &Inspection, record: &Submission) -> Vec<SensorResult> {
+        decode(&mut self.cache, record).1.originals.measure(&ScanSubject {
+            declared: declared(case),
+            neighbour: None,
+            position: 0,
+            containers: 1,
+            policy,
+            images: &self.models.images,
+            at: case.announced_at,
+        })
     }
 
     pub(crate) fn analyse(

@@ -24,6 +24,7 @@ mod transports;
 mod workload;
 
 pub use campaign::{Campaign, Report};
+pub use files::FileWrite;
 pub use real_time::RealTimeStory;
-pub use transports::compare_transports;
+pub use transports::{TransportStory, compare_transports};
 pub use workload::{WorkloadRow, measure_workload};

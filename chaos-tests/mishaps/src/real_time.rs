@@ -70,7 +70,7 @@ impl RealTimeStory {
         Ok(Self {
             policy: policy_to_toml(ledger.policy().context("no policy is active")?.1)?,
             scanners: Source::DEVICES.map(|device| (device.scanner(1), crate::node::sensor_of(device).to_string())),
-            gateway_config: configure_gateway(&story, root)?,
+            gateway_config: configure_gateway(&story, &Source::DEVICES, root)?,
             suspect: container_number(SUSPECT),
             may_leave: announced
                 .map(|case| (case.equipment.to_string(), ledger.may_leave(case)))

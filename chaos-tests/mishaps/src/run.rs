@@ -13,10 +13,11 @@ use portcullis_domain::ledger::Ledger;
 use portcullis_domain::version::Version;
 use portcullis_gateway::scanner::SteppedFolder;
 use portcullis_scans::originals;
-use portcullis_wire::scan::decode_record;
+use portcullis_wire::scan::{Submission, decode_record};
 
 use crate::files::{configure_gateway, render};
 use crate::images::Images;
+use crate::mishap::Source;
 use crate::node::{Installation, Node, one_officer_can_release};
 use crate::oracle::{Observation, Timelines};
 use crate::story::{Story, container_number};
@@ -35,7 +36,7 @@ const STEPS_MAX: usize = 200;
 
 /// Plays stories, and keeps what they can share.
 pub(crate) struct Runner {
-    installation: Installation,
+    pub(crate) installation: Installation,
     pub(crate) images: Images,
     /// Whether a file looks truncated, by its digest.
     incomplete_files: BTreeMap<Digest, bool>,
@@ -45,6 +46,8 @@ pub(crate) struct Run {
     pub(crate) traffic: Traffic,
     pub(crate) timelines: Timelines,
     pub(crate) ledger: Ledger,
+    /// What the live devices measured, by the id of the truck.
+    pub(crate) live_passes: BTreeMap<usize, Vec<Submission>>,
 }
 
 fn gateway_error(failure: impl Display) -> anyhow::Error {
@@ -118,7 +121,8 @@ impl Runner {
         let mut writes = render(story, &traffic, &mut self.images)?.into_iter().peekable();
         // The gateway syncs its journal, which is slow on a disk.
         let root = tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir())?;
-        let mut folders = SteppedFolder::open_all(&configure_gateway(story, root.path())?).map_err(gateway_error)?;
+        let mut folders = SteppedFolder::open_all(&configure_gateway(story, &Source::DEVICES, root.path())?)
+            .map_err(gateway_error)?;
         let mut node = Node::new(&mut self.installation, story)?;
         let (mut timelines, mut changed) = (BTreeMap::new(), BTreeSet::new());
         let (mut now_ms, mut active_ms) = (story.start_ms, story.start_ms);
@@ -129,6 +133,7 @@ impl Runner {
                 .or_insert_with(|| originals::is_incomplete(kind, bytes))
         };
         let (mut on_live_lane, mut streamed) = (story.trucks.iter().peekable(), Vec::new());
+        let mut live_passes = BTreeMap::new();
         while writes.peek().is_some() || !changed.is_empty() || now_ms < active_ms + RUN_OUT_MS {
             node.driver.now = Timestamp(now_ms);
             while let Some(write) = writes.next_if(|write| write.at_ms <= now_ms) {
@@ -167,11 +172,8 @@ impl Runner {
                 on_live_lane.next_if(|truck| story.start_ms + truck.arrives_s * 1000 + LIVE_PASS_MS <= now_ms)
                 && !streamed.is_empty()
             {
-                node.record_live_pass(
-                    LaneId(1),
-                    container_number(truck.id).parse()?,
-                    &std::mem::take(&mut streamed),
-                )?;
+                node.record_live_pass(LaneId(1), container_number(truck.id).parse()?, &streamed)?;
+                live_passes.insert(truck.id, std::mem::take(&mut streamed));
             }
             settle(&mut node, story, &watched, &mut timelines)?;
             now_ms += if now_ms < active_ms + BUSY_MS {
@@ -185,6 +187,7 @@ impl Runner {
             traffic,
             timelines,
             ledger: node.driver.ledger,
+            live_passes,
         })
     }
 }

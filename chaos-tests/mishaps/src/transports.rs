@@ -1,12 +1,14 @@
 //! Checks that a story ends alike whether its devices write files, stream, or both (invariant P24).
 
+mod real_nodes;
+
 use std::collections::BTreeSet;
 
 use anyhow::{Context as _, Result};
-use portcullis_domain::checks::CheckState;
 use portcullis_domain::id::InspectionNo;
 use portcullis_domain::version::Version;
 
+pub use self::real_nodes::TransportStory;
 use crate::mishap::{DeviceFault, Field, FieldFault, FileFault, Mishap, Source};
 use crate::node::one_officer_can_release;
 use crate::run::Runner;
@@ -26,7 +28,8 @@ fn can_stream(mishap: Mishap) -> bool {
         Mishap::Field(_, Field::Pixels | Field::Counts | Field::Mass, fault) => fault == FieldFault::Wrong,
         Mishap::Field(_, Field::VehicleMass | Field::Background, fault) => fault != FieldFault::Unreadable,
         Mishap::File(source, FileFault::Lost) => matches!(source, Source::Portal | Source::Scale | Source::Camera),
-        Mishap::Device(source, DeviceFault::Stuck) => source == Source::Xray,
+        Mishap::Device(source, DeviceFault::Stuck) => matches!(source, Source::Xray | Source::Portal),
+        Mishap::Device(source, DeviceFault::Faulty) => source == Source::Portal,
         Mishap::Device(_, DeviceFault::Silent) => true,
         _ => false,
     }
@@ -58,17 +61,12 @@ fn outcome(runner: &mut Runner, story: &Story) -> Result<BTreeSet<String>> {
     {
         let number = case.equipment.as_str();
         lines.insert(format!("{number} may leave: {}", ledger.may_leave(case)));
-        // A live pass is one record, so after a copied image its other sensors pass no check. They can still fail one.
-        let has_copy = case.scans.iter().any(|recorded| recorded.copy_of.is_some());
-        if !has_copy {
-            lines.insert(format!("{number} {:?}", case.stage));
-        }
+        lines.insert(format!("{number} {:?}", case.stage));
         lines.extend(one_officer_can_release(&ledger, case).then(|| format!("{number} needs one officer")));
         lines.extend(
             ledger
                 .checks(case)
                 .iter()
-                .filter(|check| !has_copy || check.state == CheckState::Failed)
                 .map(|check| format!("{number} {} {}", check.kind.name(), check.state.as_str())),
         );
         lines.extend(
@@ -77,7 +75,7 @@ fn outcome(runner: &mut Runner, story: &Story) -> Result<BTreeSet<String>> {
                 .iter()
                 .filter(|(key, _)| ledger.alarms().is_raised(key))
                 .map(|(key, _)| key.to_string())
-                .filter(|alarm| alarm.ends_with(number) && (!has_copy || alarm.starts_with("radiation:"))),
+                .filter(|alarm| alarm.ends_with(number)),
         );
     }
     Ok(lines)

@@ -93,7 +93,7 @@ async fn python_device_completes_a_pass_across_a_lane_failover() {
     ];
     let mut device = Script::start(&python, "device.py", &arguments);
     // Each line holds seconds, gamma counts and neutron counts. An empty line starts the pass.
-    let (background, half_a_pass) = ("0.5 400 1\n".repeat(20), "0.2 150 0\n".repeat(15));
+    let (background, half_a_pass) = ("0.5 400 1\n".repeat(20), "0.2 150 0\n0.2 147 0\n0.2 153 0\n".repeat(5));
     device.write_stdin(&format!("{background}\n{half_a_pass}")).await;
     cluster.wait_for_stage(1, inspection, pb::Stage::InPass).await;
     cluster.node(2).kill().await;

@@ -95,7 +95,7 @@ async fn a_configured_detector_holds_a_high_score_releases_a_low_one_and_fails_c
         "{reason:?}"
     );
 
-    let radiation_counts = format!("{}\n{}", "0.5 400 1\n".repeat(20), "0.2 150 0\n".repeat(10));
+    let radiation_counts = format!("{}\n{}", "0.5 400 1\n".repeat(20), "0.2 148 0\n0.2 152 0\n".repeat(5));
     // The bio-agent detector is attached, and ends the pass without a reading.
     let drivers = [
         ("device.py", 21, "rpm-21", radiation_counts.as_str()),

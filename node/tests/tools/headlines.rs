@@ -84,7 +84,7 @@ fn screen_visit(policy: &Policy, models: &LearnedModels, source: &ReadingSource,
         inspection: INSPECTION,
         pass: PassNo(1),
         evidence,
-        image: Default::default(),
+        fingerprints: Default::default(),
         completes_pass: true,
     };
     with_event(&with_event(&case, recorded), conclusion)

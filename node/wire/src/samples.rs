@@ -916,7 +916,7 @@ fn events_with_json_form() -> Vec<Event> {
             inspection,
             pass: PassNo(1),
             evidence: vec![radiation_evidence()],
-            image: Default::default(),
+            fingerprints: Default::default(),
             completes_pass: true,
         },
         Event::Aborted {

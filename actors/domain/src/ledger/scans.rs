@@ -438,18 +438,17 @@ impl Ledger {
             let scans = case
                 .usable_scans()
                 .filter(|item| !item.scan.is_legacy() && self.is_from_enforcing_lane(item));
-            let mut evidence = scans.flat_map(|item| case.scan_evidence(item));
+            let mut evidence = scans.flat_map(|item| case.original_evidence(item));
             return is_before_pass
                 && evidence.any(|item| item.modality == rescan_sensor && item.final_step().is_some())
                 && !self.awaits_documents(case);
         }
-        let mut alarming = case.scans.iter().filter(|item| item.suspicion == Tier::Exam);
-        let needs_examination = alarming.any(|item| !item.detached && item.copy_of.is_none() && !item.before_referral);
+        let Some((_, policy)) = self.policy() else { return false };
+        let needs_examination = case.scans.iter().any(|item| case.calls_for_examination(item, policy));
         if !is_before_pass || (!needs_examination && case.usable_scans().next().is_none()) || case.conclusion.is_some()
         {
             return false;
         }
-        let Some((_, policy)) = self.policy() else { return false };
         if self.awaits_documents(case) {
             return false;
         }

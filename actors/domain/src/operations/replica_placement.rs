@@ -387,7 +387,7 @@ mod tests {
             inspection,
             pass: PassNo(1),
             evidence: vec![evidence(1, true), evidence(2, false), evidence(3, true)],
-            image: Default::default(),
+            fingerprints: Default::default(),
             completes_pass: true,
         };
         let digests = vec![Digest([1; 32]), Digest([3; 32])];

@@ -191,7 +191,9 @@ impl Inspection {
             let is_rescan = |other: &ImageReview| match other.task.source {
                 source if source == review.task.source => false,
                 ImageSource::Pass(_) => true,
-                ImageSource::Scan(id) => self.scan(id).is_some_and(|scan| self.flaw_of(scan).is_none()),
+                ImageSource::Scan(id) => self
+                    .scan(id)
+                    .is_some_and(|scan| self.sensor_flaw(scan, Modality::Radiography).is_none()),
             };
             examinations.any(|record| record.correction.is_none() && Some(record.entry) > settled_entry)
                 || (verdict == ImageVerdict::Unreadable

@@ -26,7 +26,7 @@ use crate::screening::visit::Visit;
 use crate::sensing::evidence::{Evidence, Modality};
 
 pub use crate::screening::adjudication::{Adjudication, Ruling};
-pub use crate::screening::live_pass::{LivePasses, PassImage};
+pub use crate::screening::live_pass::{LivePasses, PassFingerprints};
 
 /// The time allowed for an officer's decision, counted from the conclusion or from any later evidence.
 const DECISION_WINDOW_MS: u64 = 3600 * 1000;

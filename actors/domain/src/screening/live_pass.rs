@@ -5,45 +5,63 @@ use crate::base::finding::FindingCode;
 use crate::base::id::{Digest, InspectionNo, LaneId, PassNo, Timestamp};
 use crate::freight::equipment::EquipmentId;
 use crate::screening::inspection::Inspection;
-use crate::screening::scans::FIRST_SCAN_PASS;
+use crate::screening::scans::{FIRST_SCAN_PASS, RecordedScan};
 use crate::sensing::evidence::{Evidence, Modality};
-use crate::sensing::scan::{Fingerprint, ImageSetup, Origin, Scan, VehicleClues};
+use crate::sensing::scan::{Fingerprint, ImageSetup, Origin, Scan, StreamedParts, VehicleClues};
 
-/// Both types below are encoded directly before a `bool`, which never starts with this byte.
+/// Both types below are encoded directly before a `bool`, which never starts with these bytes.
 const TAG: u8 = 0x80;
+const COUNTS_TAG: u8 = 0x81;
 
-/// The result of comparing a called-up pass's image with earlier images. A copy is recorded as a scan instead.
+/// Identifies a called-up pass's image and portal counts, which are no copies. A copy is recorded as a scan instead.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum PassImage {
-    /// The pass was recorded before cluster version 7.
-    #[default]
-    Unchecked,
-    /// The pass has no image to compare.
-    Absent,
-    /// The image is no copy.
-    Original(Fingerprint),
+pub struct PassFingerprints {
+    /// False for a pass from before cluster version 7.
+    pub(crate) is_checked: bool,
+    pub(crate) image: Option<Fingerprint>,
+    pub(crate) counts: Option<Digest>,
 }
 
-impl PassImage {
-    pub(crate) fn checked(fingerprint: Option<Fingerprint>) -> Self {
-        fingerprint.map_or(Self::Absent, Self::Original)
-    }
+impl PassFingerprints {
+    pub(crate) const NONE: Self = Self {
+        is_checked: true,
+        image: None,
+        counts: None,
+    };
 
-    pub(crate) fn fingerprint(self) -> Option<Fingerprint> {
-        match self {
-            Self::Original(fingerprint) => Some(fingerprint),
-            Self::Unchecked | Self::Absent => None,
+    pub(crate) fn of(scan: &Scan) -> Self {
+        Self {
+            is_checked: true,
+            image: scan.fingerprint,
+            counts: scan.streamed.counts,
         }
     }
+
+    pub(crate) fn is_empty(self) -> bool {
+        self.image.is_none() && self.counts.is_none()
+    }
+
+    /// Returns the record that the lane proposed for the pass.
+    pub(crate) fn to_scan(self, lane: LaneId, pass: (InspectionNo, PassNo), equipment: &EquipmentId) -> Scan {
+        let mut scan = Scan::of_live_pass(lane, pass, equipment.clone(), self.image);
+        scan.streamed.counts = self.counts;
+        scan
+    }
 }
 
-impl Canonical for PassImage {
+impl Canonical for PassFingerprints {
     fn put(&self, out: &mut Vec<u8>) {
-        put_tagged(TAG, &(*self != Self::Unchecked).then(|| self.fingerprint()), out);
+        put_tagged(TAG, &self.is_checked.then_some(self.image), out);
+        put_tagged(COUNTS_TAG, &self.counts, out);
     }
 
     fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
-        Ok(take_tagged::<Option<_>>(TAG, "pass image", from)?.map_or(Self::Unchecked, Self::checked))
+        let image: Option<Option<Fingerprint>> = take_tagged(TAG, "pass image", from)?;
+        Ok(Self {
+            is_checked: image.is_some(),
+            image: image.flatten(),
+            counts: take_tagged(COUNTS_TAG, "pass counts", from)?,
+        })
     }
 }
 
@@ -75,9 +93,9 @@ impl Canonical for LivePasses {
 }
 
 impl LivePasses {
-    pub(crate) fn record(&mut self, image: PassImage) {
-        (self.is_recorded, self.is_cleared) = (image != PassImage::Unchecked, false);
-        self.fingerprints.extend(image.fingerprint());
+    pub(crate) fn record(&mut self, pass: PassFingerprints) {
+        (self.is_recorded, self.is_cleared) = (pass.is_checked, false);
+        self.fingerprints.extend(pass.image);
     }
 
     pub(crate) fn clear_suspicion(&mut self) {
@@ -103,9 +121,25 @@ impl Inspection {
     }
 }
 
+impl RecordedScan {
+    /// Returns whether the evidence of `sensor` is void because of a copy. A scanner's record is void as a whole.
+    pub(crate) fn is_copied(&self, sensor: Modality) -> bool {
+        self.copy_of.is_some()
+            && match sensor {
+                _ if self.scan.origin.scanner().is_some() => true,
+                Modality::Radiation => self.scan.streamed.counts_are_copied,
+                // An external algorithm may have scored the image.
+                Modality::Radiography | Modality::RadiographyAbove | Modality::Custom(_) => {
+                    self.scan.streamed.image_is_copied
+                }
+                _ => false,
+            }
+    }
+}
+
 impl Scan {
     /// Returns the record that a lane proposes for a live pass. The ledger reads its id, which names the pass, and its
-    /// fingerprint, and derives the other fields itself.
+    /// fingerprints, and derives the other fields itself.
     pub fn of_live_pass(
         lane: LaneId,
         (inspection, pass): (InspectionNo, PassNo),
@@ -117,6 +151,7 @@ impl Scan {
             id,
             revision: id,
             clues: VehicleClues::default(),
+            streamed: StreamedParts::default(),
             origin: Origin::Lane(lane),
             limited_to: None,
             captured_at: Timestamp::ZERO,

@@ -394,6 +394,38 @@ impl Inspection {
             && !self.image_reviews.iter().any(|review| review.is_adverse())
     }
 
+    /// Returns a scan's sensor evidence, except what a copy has made void.
+    pub(crate) fn original_evidence<'a>(&'a self, scan: &RecordedScan) -> Vec<&'a Evidence> {
+        let mut evidence = self.scan_evidence(scan);
+        evidence.retain(|item| !scan.is_copied(item.modality));
+        evidence
+    }
+
+    /// Returns why a scan's evidence from `sensor` does not count, if it does not.
+    pub(crate) fn sensor_flaw(&self, scan: &RecordedScan, sensor: Modality) -> Option<ScanFlaw> {
+        self.flaw_of(scan).or(scan.is_copied(sensor).then_some(ScanFlaw::Copy))
+    }
+
+    /// Returns whether a scan calls for an examination for a reason that does not rest on a copy.
+    pub(crate) fn calls_for_examination(&self, scan: &RecordedScan, policy: &Policy) -> bool {
+        let is_open = scan.suspicion == Tier::Exam && !scan.detached && !scan.before_referral;
+        if !is_open || scan.copy_of.is_none() {
+            return is_open;
+        }
+        let mut evidence = self.evidence_at(&scan.evidence);
+        evidence.retain(|item| !scan.is_copied(item.modality));
+        let original = FusionCase {
+            manifest: &self.manifest,
+            evidence: &evidence,
+            passes: 0,
+            now: scan.at,
+            adrift: &[],
+            findings: &[],
+        };
+        evidence.iter().any(|item| item.modality.is_measured())
+            && judge_scan(policy, &scan.scan, &original, false).tier == Tier::Exam
+    }
+
     /// Returns a scan's sensor evidence, excluding the manifest's.
     pub fn scan_evidence<'a>(&'a self, scan: &RecordedScan) -> Vec<&'a Evidence> {
         let mut evidence = self.evidence_at(&scan.evidence);
@@ -438,7 +470,8 @@ impl Inspection {
             .unwrap_or(recorded)
     }
 
-    /// Returns the reason why a scan cannot satisfy this visit's selection, if any.
+    /// Returns the reason why a scan cannot satisfy this visit's selection, if any. A live pass is a copy only if all
+    /// its evidence is.
     pub fn flaw_of(&self, recorded: &RecordedScan) -> Option<ScanFlaw> {
         let visit_start = self.visit.arrival.map_or(self.ready_at, |arrival| arrival.at);
         let first = self.first_submission(recorded);
@@ -469,7 +502,10 @@ impl Inspection {
                 ScanFlaw::Candidate,
             ),
             (recorded.scan.clues.trial, ScanFlaw::Trial),
-            (recorded.copy_of.is_some(), ScanFlaw::Copy),
+            (
+                recorded.copy_of.is_some() && self.original_evidence(recorded).is_empty(),
+                ScanFlaw::Copy,
+            ),
             (
                 self.scan_evidence(recorded).is_empty() || recorded.scan.lacks_view(),
                 ScanFlaw::Unreadable,
@@ -532,7 +568,7 @@ impl Inspection {
         let mut candidates: Vec<(&RecordedScan, u32, &Evidence)> = Vec::new();
         for scan in scans {
             let indexed = scan.evidence.iter().copied().zip(self.evidence_at(&scan.evidence));
-            let measured = indexed.filter(|(_, evidence)| evidence.modality.is_measured());
+            let measured = indexed.filter(|(_, item)| item.modality.is_measured() && !scan.is_copied(item.modality));
             candidates.extend(measured.map(|(index, evidence)| (scan, index, evidence)));
         }
         candidates.sort_by_key(|(scan, _, evidence)| {

@@ -276,6 +276,19 @@ pub struct VehicleClues {
 }
 canonical!(struct VehicleClues { span, payload_kg, trial });
 
+/// Lets a live pass, which is one record, be checked for copies sensor by sensor. Empty for files, and before cluster
+/// version 7.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct StreamedParts {
+    /// The digest of the portal's counts, if they are too many to recur by chance.
+    pub counts: Option<Digest>,
+    /// Whether another container had these counts. Set by the ledger.
+    pub counts_are_copied: bool,
+    /// Whether another visit had this image. Set by the ledger.
+    pub image_is_copied: bool,
+}
+canonical!(struct StreamedParts { counts, counts_are_copied, image_is_copied });
+
 /// A scan record for one of the containers that it covers.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Scan {
@@ -285,6 +298,8 @@ pub struct Scan {
     pub revision: Digest,
     /// Helps to match the record to a vehicle.
     pub clues: VehicleClues,
+    /// The parts of a live pass that can be copies.
+    pub streamed: StreamedParts,
     /// The scanner or lane that made the scan.
     pub origin: Origin,
     /// The terminal to which the sender is restricted; `None` for the whole port. From cluster version 6, a lane that
@@ -314,12 +329,14 @@ pub struct Scan {
 
 /// Later fields go between `revision` and `origin`, with tags from 0x80.
 const CLUES_TAG: u8 = 0x80;
+const STREAMED_TAG: u8 = 0x81;
 
 impl Canonical for Scan {
     fn put(&self, out: &mut Vec<u8>) {
         self.id.put(out);
         self.revision.put(out);
         put_tagged(CLUES_TAG, &self.clues, out);
+        put_tagged(STREAMED_TAG, &self.streamed, out);
         self.origin.put(out);
         self.limited_to.put(out);
         self.captured_at.put(out);
@@ -339,6 +356,7 @@ impl Canonical for Scan {
             id: Canonical::take(from)?,
             revision: Canonical::take(from)?,
             clues: take_tagged(CLUES_TAG, "vehicle clues", from)?,
+            streamed: take_tagged(STREAMED_TAG, "streamed parts", from)?,
             origin: Canonical::take(from)?,
             limited_to: Canonical::take(from)?,
             captured_at: Canonical::take(from)?,
@@ -381,7 +399,9 @@ impl Scan {
 
     /// Returns whether binaries older than 0.7.0 would fail to decode this scan.
     pub(crate) fn needs_version_7(&self) -> bool {
-        self.clues != VehicleClues::default() || self.findings.iter().any(|item| item.code.min_version() == Version::V7)
+        self.clues != VehicleClues::default()
+            || self.streamed != StreamedParts::default()
+            || self.findings.iter().any(|item| item.code.min_version() == Version::V7)
     }
 
     /// Returns the files with their raw-reading digests zeroed, because each visit's copy has a different digest.

@@ -7,9 +7,11 @@ use portcullis_domain::id::{LaneId, Timestamp};
 use portcullis_domain::placement::ActorKey;
 use portcullis_domain::scan::Scan;
 use portcullis_driver::build;
+use portcullis_scans::health::inspect_files;
 use portcullis_wire::scan::{ScanSalts, Submission};
 
 use super::Node;
+use crate::interpreter::interpreted_files;
 
 impl Node<'_> {
     pub(crate) fn record_live_pass(
@@ -25,7 +27,8 @@ impl Node<'_> {
             .clone();
         let (mut evidence, mut fingerprint) = (Vec::new(), None);
         for measurement in measurements {
-            let scan = measurement.to_scan(ScanSalts::default(), false, ledger, Timestamp);
+            let mut scan = measurement.to_scan(ScanSalts::default(), false, ledger, Timestamp);
+            inspect_files(&mut scan, &interpreted_files(measurement), ledger);
             evidence.extend(interpreter.analyse(ledger, (&case, None), &scan, measurement)?.evidence);
             fingerprint = fingerprint.or(interpreter.fingerprint_of_strips(measurement));
         }

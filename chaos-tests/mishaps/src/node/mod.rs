@@ -39,7 +39,7 @@ const HEARTBEAT_VALID_MS: u64 = 60_000;
 /// The parts of a node that outlast a run.
 pub(crate) struct Installation {
     ledger: Ledger,
-    interpreter: Interpreter,
+    pub(crate) interpreter: Interpreter,
     watchlist: Index,
 }
 

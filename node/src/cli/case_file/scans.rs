@@ -31,7 +31,7 @@ pub(in crate::cli) fn render(case: &v1::Inspection, records: &[v1::ScanRecord], 
         let flaw = match scan.flaw.as_str() {
             "detached" => "it was assigned to another container".to_owned(),
             "copy" => format!(
-                "its image is a copy of one of insp-{}",
+                "its image or portal record is a copy of one of insp-{}",
                 scan.copy_of.unwrap_or_default()
             ),
             "unreadable" => "it has no readable image or portal record, or lacks a view".to_owned(),

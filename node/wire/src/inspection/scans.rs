@@ -4,6 +4,7 @@ use portcullis_domain::evidence::Modality;
 use portcullis_domain::fusion::Verdict;
 use portcullis_domain::id::{Digest, EntryNo, Timestamp};
 use portcullis_domain::inspection::{Conclusion, Inspection};
+use portcullis_domain::scans::ScanFlaw;
 use portcullis_proto::v1 as pb;
 
 use super::encode_conclusion;
@@ -38,8 +39,12 @@ pub(crate) fn encode_scans(case: &Inspection) -> Vec<pb::Scan> {
         suspicion: encode_tier(recorded.suspicion).into(),
         copy_of: recorded.copy_of.map(|no| no.0),
         pass: recorded.pass.0,
-        // Why this scan does not count as a required scan, or empty if it counts.
-        flaw: case.flaw_of(recorded).map_or("", |flaw| flaw.as_str()).to_owned(),
+        // Why this scan, or a part of it, does not count as a required scan, or empty if it counts.
+        flaw: case
+            .flaw_of(recorded)
+            .or(recorded.copy_of.map(|_| ScanFlaw::Copy))
+            .map_or("", |flaw| flaw.as_str())
+            .to_owned(),
         leading: leading_pass == Some(recorded.pass),
         inconclusive: case.is_inconclusive(recorded),
         ..encode_scan(&recorded.scan)

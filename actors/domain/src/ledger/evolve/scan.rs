@@ -42,8 +42,8 @@ impl Ledger {
                 ..
             } => {
                 self.advance_device_marks(evidence);
-                if let Event::EvidenceRecorded { pass, image, .. } = event {
-                    self.index_called_up_pass(inspection, pass, image);
+                if let Event::EvidenceRecorded { pass, fingerprints, .. } = event {
+                    self.index_called_up_pass(inspection, pass, fingerprints);
                 }
                 self.apply_to_inspection(position, inspection, &actor, event);
             }

@@ -6,7 +6,7 @@ use crate::base::id::{InspectionNo, LaneId, PassNo};
 use crate::base::refusal::Refusal;
 use crate::base::version::Rule;
 use crate::ledger::{Decision, Ledger};
-use crate::screening::live_pass::PassImage;
+use crate::screening::live_pass::PassFingerprints;
 use crate::sensing::evidence::Evidence;
 use crate::sensing::lane::Lane;
 use crate::sensing::scan::{Analysis, Scan};
@@ -21,10 +21,11 @@ impl Ledger {
         evidence: &[Evidence],
         completes_pass: bool,
     ) -> Result<Decision, Refusal> {
-        let image = self
-            .before(Rule::TransportsAgree)
-            .map_or(PassImage::Absent, |()| PassImage::Unchecked);
-        self.record_lane_evidence(lane, pass, evidence, image, completes_pass)
+        let fingerprints = PassFingerprints {
+            is_checked: self.before(Rule::TransportsAgree).is_none(),
+            ..PassFingerprints::NONE
+        };
+        self.record_lane_evidence(lane, pass, evidence, fingerprints, completes_pass)
     }
 
     /// Version 6 took every `RecordPass` for an installed scanner's record.

@@ -2,7 +2,7 @@
 //! installed scanners (invariant P24).
 //!
 //! A called-up pass is logged as `EvidenceRecorded`, and any other pass as a scan. So is a called-up pass that reuses an
-//! image: the scan then has the same flaw as a file would, and the pass is aborted.
+//! image or counts: that evidence is then void as a file would be, and the pass is aborted.
 
 use std::sync::Arc;
 
@@ -17,7 +17,7 @@ use crate::log::command::AbortCause;
 use crate::log::event::Event;
 use crate::log::outcome::Answer;
 use crate::screening::inspection::{Inspection, Stage};
-use crate::screening::live_pass::{PassImage, live_pass_id};
+use crate::screening::live_pass::{PassFingerprints, live_pass_id};
 use crate::screening::policy::Tier;
 use crate::screening::scans::{FIRST_SCAN_PASS, ScanFlaw, ScanResult};
 use crate::sensing::evidence::{Evidence, Modality};
@@ -48,11 +48,12 @@ impl Ledger {
                 detail!("pass-not-started", inspection = no),
             );
         };
-        // Exercises with the same seed have the same images.
-        let fingerprint = proposed
-            .fingerprint
-            .filter(|_| case.is_none_or(|case| !case.is_exercise()));
-        self.record_lane_evidence(lane, (no, pass), evidence, PassImage::checked(fingerprint), true)
+        // Exercises with the same seed have the same readings.
+        let fingerprints = match case.is_some_and(|case| case.is_exercise()) {
+            true => PassFingerprints::NONE,
+            false => PassFingerprints::of(proposed),
+        };
+        self.record_lane_evidence(lane, (no, pass), evidence, fingerprints, true)
     }
 
     pub(in crate::ledger) fn record_lane_evidence(
@@ -60,7 +61,7 @@ impl Ledger {
         lane: &Lane,
         (no, pass): (InspectionNo, PassNo),
         evidence: &[Evidence],
-        image: PassImage,
+        fingerprints: PassFingerprints,
         completes_pass: bool,
     ) -> Result<Decision, Refusal> {
         let id = lane.spec.id;
@@ -80,7 +81,7 @@ impl Ledger {
             self.check_evidence(lane, item, &evidence[..index])?;
         }
         if is_repeat_pass {
-            return self.record_pass_as_scan(id, no, evidence, image);
+            return self.record_pass_as_scan(id, no, evidence, fingerprints);
         }
         let case = self.require_inspection(no)?;
         if case.conclusion.is_some() {
@@ -108,19 +109,14 @@ impl Ledger {
                 },
             ));
         }
-        if let PassImage::Original(fingerprint) = image
-            && self.is_reused_image(
-                case,
-                &Scan::of_live_pass(id, (no, pass), case.equipment.clone(), Some(fingerprint)),
-            )
-        {
-            return self.record_pass_as_scan(id, no, evidence, image);
+        if self.reuses_readings(case, &fingerprints.to_scan(id, (no, pass), &case.equipment)) {
+            return self.record_pass_as_scan(id, no, evidence, fingerprints);
         }
         Decision::event(Event::EvidenceRecorded {
             inspection: no,
             pass,
             evidence: evidence.to_vec(),
-            image,
+            fingerprints,
             completes_pass,
         })
     }
@@ -182,15 +178,16 @@ impl Ledger {
         Ok(())
     }
 
-    /// Returns whether the image belongs to another visit, or to a scan that is too early to count for this one.
-    fn is_reused_image(&self, case: &Inspection, scan: &Scan) -> bool {
+    /// Returns whether the image or the counts are copies, or the image is of a scan that is too early to count.
+    fn reuses_readings(&self, case: &Inspection, scan: &Scan) -> bool {
         // A real rescan resembles the visit's earlier images, so only an equal fingerprint counts.
         let mut same_image = case
             .scans
             .iter()
-            .filter(|earlier| earlier.scan.fingerprint == scan.fingerprint);
+            .filter(|earlier| scan.fingerprint.is_some() && earlier.scan.fingerprint == scan.fingerprint);
         same_image.any(|earlier| matches!(case.flaw_of(earlier), Some(ScanFlaw::TooOld | ScanFlaw::BeforeReferral)))
             || self.scans.find_original(scan, case.no).is_some()
+            || self.scans.find_original_counts(scan).is_some()
     }
 
     /// Records a pass as a scan, even if the container's exit has since been reported. `evidence` is empty if the pass
@@ -200,7 +197,7 @@ impl Ledger {
         lane: LaneId,
         no: InspectionNo,
         evidence: &[Evidence],
-        image: PassImage,
+        fingerprints: PassFingerprints,
     ) -> Result<Decision, Refusal> {
         let (equipment, manifest) = match self.require_inspection(no) {
             Ok(case) => (&case.equipment, case.manifest_digest()),
@@ -208,49 +205,57 @@ impl Ledger {
         };
         let id = Digest::of(&to_bytes(&(no, self.command_no)));
         let aborted_finding = Finding::typed(FindingCode::DeviceLost, "lane", detail!("scan-pass-aborted", lane));
-        let scan = Scan {
+        let mut scan = Scan {
             id,
             revision: id,
             limited_to: self.lane(lane).map(|lane| lane.spec.terminal.clone()),
             captured_at: evidence.iter().map(|item| item.captured_at).max().unwrap_or(self.now),
             findings: Vec::from_iter(evidence.is_empty().then_some(aborted_finding)),
-            ..Scan::of_live_pass(lane, (no, FIRST_SCAN_PASS), equipment.clone(), image.fingerprint())
+            ..fingerprints.to_scan(lane, (no, FIRST_SCAN_PASS), equipment)
         };
+        let (image_of, counts_of) = (
+            self.scans.find_original(&scan, no),
+            self.scans.find_original_counts(&scan),
+        );
+        scan.streamed.image_is_copied = image_of.is_some();
+        scan.streamed.counts_are_copied = counts_of.is_some();
         let analysis = Analysis {
             evidence: evidence.to_vec(),
             manifest,
         };
         let scan = self.legacy_repeat_pass(&scan).unwrap_or(scan);
-        self.submitted_scan_event(no, equipment.clone(), Arc::new(scan), analysis)
+        self.scan_event(no, equipment.clone(), Arc::new(scan), analysis, image_of.or(counts_of))
     }
 
-    /// Returns the record that the lane proposed for a called-up pass with an image. Call this while the container is on
-    /// the lane.
-    pub(in crate::ledger) fn called_up_record(&self, no: InspectionNo, pass: PassNo, image: PassImage) -> Option<Scan> {
-        let (fingerprint, case) = (image.fingerprint()?, self.cases.get(no)?);
-        Some(Scan::of_live_pass(
-            case.stage.lane()?,
-            (no, pass),
-            case.equipment.clone(),
-            Some(fingerprint),
-        ))
+    /// Returns the record that the lane proposed for a called-up pass with a fingerprint. Call this while the container
+    /// is on the lane.
+    pub(in crate::ledger) fn called_up_record(
+        &self,
+        no: InspectionNo,
+        pass: PassNo,
+        fingerprints: PassFingerprints,
+    ) -> Option<Scan> {
+        let case = self.cases.get(no).filter(|_| !fingerprints.is_empty())?;
+        Some(fingerprints.to_scan(case.stage.lane()?, (no, pass), &case.equipment))
     }
 
-    pub(in crate::ledger) fn index_called_up_pass(&mut self, no: InspectionNo, pass: PassNo, image: PassImage) {
-        if let Some(scan) = self.called_up_record(no, pass, image) {
-            self.scans.index_scan(&scan, (no, &scan.named), Tier::Release, false);
+    pub(in crate::ledger) fn index_called_up_pass(
+        &mut self,
+        no: InspectionNo,
+        pass: PassNo,
+        fingerprints: PassFingerprints,
+    ) {
+        if let Some(scan) = self.called_up_record(no, pass, fingerprints) {
+            self.scans.index_live_pass(&scan, no, Tier::Release);
         }
     }
 
-    /// Indexes the image of a pass that was recorded as a scan. If the pass was called up, queues its abort.
+    /// Indexes a pass that was recorded as a scan. If the pass was called up, queues its abort.
     pub(super) fn index_live_scan(&mut self, no: InspectionNo, scan: &Scan, result: &ScanResult) {
-        let Some(lane) = scan.origin.lane().filter(|_| scan.fingerprint.is_some()) else {
+        let Some(lane) = scan.origin.lane().filter(|_| !PassFingerprints::of(scan).is_empty()) else {
             return;
         };
-        if result.copy_of.is_none() {
-            self.scans
-                .index_scan(scan, (no, &scan.named), result.verdict.tier, false);
-        }
+        self.scans.index_live_pass(scan, no, result.verdict.tier);
         if self
             .cases
             .get(no)
@@ -260,7 +265,7 @@ impl Ledger {
         }
     }
 
-    /// Returns the event that frees the lane after a called-up pass with a reused image.
+    /// Returns the event that frees the lane after a called-up pass with reused readings.
     pub(in crate::ledger) fn next_pass_abort(&mut self) -> Option<Event> {
         let (inspection, lane) = self.scans.pass_to_abort.take()?;
         let cause = AbortCause::DeviceLost;

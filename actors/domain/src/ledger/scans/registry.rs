@@ -138,7 +138,7 @@ pub(in crate::ledger) struct Registry {
     pub(in crate::ledger) traffic: Traffic,
     /// None between commands.
     pub(super) lane_check: Option<LaneCheck>,
-    /// A called-up pass that reused an image. None between commands.
+    /// A called-up pass that reused readings. None between commands.
     pub(super) pass_to_abort: Option<(InspectionNo, LaneId)>,
 }
 
@@ -197,6 +197,27 @@ impl Registry {
             matching.clear();
         }
         matching.into_iter().map(|(_, slot)| slot.inspection).min()
+    }
+
+    /// Returns the visit of another container for which a portal streamed the same counts.
+    pub(super) fn find_original_counts(&self, scan: &Scan) -> Option<InspectionNo> {
+        let (number, slot) = self.slots_of(scan.streamed.counts?).next()?;
+        (*number != scan.named).then_some(slot.inspection)
+    }
+
+    /// Indexes the original parts of a live pass. Counts only match exactly, so their digest serves as a record's id.
+    pub(super) fn index_live_pass(&mut self, scan: &Scan, no: InspectionNo, tier: Tier) {
+        if scan.fingerprint.is_some() && !scan.streamed.image_is_copied {
+            self.index_scan(scan, (no, &scan.named), tier, false);
+        }
+        if let Some(id) = scan.streamed.counts.filter(|_| !scan.streamed.counts_are_copied) {
+            let counts = Scan {
+                id,
+                fingerprint: None,
+                ..scan.clone()
+            };
+            self.index_scan(&counts, (no, &scan.named), tier, false);
+        }
     }
 
     pub(super) fn upsert_scanner(&mut self, spec: ScannerSpec, at: Timestamp) {

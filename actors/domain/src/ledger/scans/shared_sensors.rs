@@ -26,7 +26,7 @@ impl Ledger {
         if case.second_look.is_none() {
             // Scans from before cluster version 6 have no lane, and cannot be combined with a pass.
             for scan in case.usable_scans().filter(|item| !item.scan.is_legacy_scanner_record()) {
-                let measured = case.scan_evidence(scan);
+                let measured = case.original_evidence(scan);
                 required.retain(|sensor| measured.iter().all(|item| item.modality != *sensor));
             }
         }

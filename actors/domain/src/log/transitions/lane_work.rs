@@ -9,6 +9,7 @@ use crate::screening::image_review::{ImageReview, ImageSource, ImageVerdict};
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::lane_work::EvidenceCompletion;
 use crate::screening::policy::Tier;
+use crate::sensing::evidence::Modality;
 
 impl Inspection {
     /// Applies a lane advice, rescan or late evidence event. Ignores other events.
@@ -73,9 +74,9 @@ impl Inspection {
         let is_review_of_rescan = |review: &ImageReview| match review.task.source {
             ImageSource::Scan(id) => {
                 review.id > order_entry
-                    && self
-                        .scan(id)
-                        .is_some_and(|scan| self.flaw_of(scan).is_none() && self.conclusion_uses_scan(scan))
+                    && self.scan(id).is_some_and(|scan| {
+                        self.sensor_flaw(scan, Modality::Radiography).is_none() && self.conclusion_uses_scan(scan)
+                    })
             }
             ImageSource::Pass(_) => false,
         };

@@ -280,3 +280,54 @@ fn a_called_up_pass_may_resemble_the_image_from_before_its_referral() {
     site.advance(JOIN_WAIT_MS);
     assert_state(site, Stage::Released, &[], &[]);
 }
+
+/// Streams a pass of every sensor, with the image and the counts of these seeds.
+fn stream_all_sensors(site: &mut Site, container: &str, image: u8, counts: u8) {
+    if site.ledger.open_inspection(&id(container)).is_none() {
+        site.declare_default_cargo(container);
+    }
+    site.advance(2 * MINUTE_MS);
+    let no = site.case(container).no;
+    site.start_pass(no, LIVE_LANE).unwrap();
+    let mut body = live_pass(site, container, site.case(container).passes, image, CLEAN);
+    if let ActorBody::RecordPass { scan, .. } = &mut body {
+        Arc::make_mut(scan).streamed.counts = Some(Digest::of(&[counts]));
+    }
+    site.actor(ActorKey::Lane(LIVE_LANE), body).unwrap();
+    site.advance(JOIN_WAIT_MS);
+}
+
+#[test]
+fn a_streamed_copy_stops_its_container_and_voids_only_its_own_sensor() {
+    for (image, counts, stage, states) in [
+        (2, 2, Stage::Released, ["passed", "passed"]),
+        (2, 1, Stage::UnderReview, ["passed", "not_made"]),
+        (1, 2, Stage::Queued, ["failed", "passed"]),
+        (1, 1, Stage::Queued, ["failed", "not_made"]),
+    ] {
+        let site = &mut x_ray_site();
+        let lane = build::lane(LIVE_LANE, TERMINAL, &SENSORS);
+        site.external("admin", ExternalBody::DefineLane(lane)).unwrap();
+        stream_all_sensors(site, OTHER_CONTAINER, 1, 1);
+        stream_all_sensors(site, CONTAINER, image, counts);
+        let checks = site.ledger.checks(&site.case(CONTAINER));
+        let state = |name| {
+            checks
+                .iter()
+                .find(|check| check.kind.name() == name)
+                .unwrap()
+                .state
+                .as_str()
+        };
+        assert_eq!(
+            (site.stage(CONTAINER), ["image", "radiation"].map(state)),
+            (stage, states)
+        );
+        assert!(site.may_leave(OTHER_CONTAINER));
+        if stage == Stage::Queued {
+            stream_all_sensors(site, CONTAINER, 3, 3);
+            assert_eq!(site.stage(CONTAINER), Stage::UnderReview);
+        }
+        site.assert_consistent();
+    }
+}
