@@ -20,6 +20,7 @@ use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::{Policy, Tier};
 use crate::screening::ruling::PENDING_RULING_TTL_MS;
 use crate::screening::scan_waiver::{CONTAINERS_MAX, HOURS_MAX, ScanWaiver, WaivedScan, WaiverChange, WaiverTerms};
+use crate::screening::selection::Selection;
 use crate::screening::visit::Agency;
 use crate::sensing::evidence::Modality;
 
@@ -247,7 +248,7 @@ impl Ledger {
         let (id, waiver) = self.scan_waivers().find(|(_, waiver)| {
             let is_covered = || match waiver.terms.containers {
                 Some(_) => waiver.visits.contains(&case.no),
-                None => !case.is_referred_for_scan(),
+                None => case.targeting.selection.as_deref().is_none_or(Selection::is_routine),
             };
             waiver.confirmed_by.is_some()
                 && !waiver.has_ended(self.now)

@@ -248,7 +248,9 @@ impl Ledger {
     /// Whether the container has already left, so that the release gate can no longer stop it.
     pub(in crate::ledger) fn has_left(&self, no: InspectionNo, equipment: &EquipmentId) -> bool {
         self.cases.get(no).is_none_or(|case| {
-            case.left_unreleased() || (case.is_unannounced() && self.recent_departure(equipment).is_some())
+            let has_exit =
+                || self.recent_departure(equipment).is_some() || self.undeclared_exit_gate(equipment).is_some();
+            case.left_unreleased() || (case.is_unannounced() && has_exit())
         })
     }
 

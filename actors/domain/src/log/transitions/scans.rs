@@ -34,7 +34,7 @@ impl Inspection {
         })
     }
 
-    pub(crate) fn is_referred_for_scan(&self) -> bool {
+    pub(super) fn is_referred_for_scan(&self) -> bool {
         let selection = self.targeting.selection.as_ref();
         selection.is_some_and(|current| current.grounds.contains(&Ground::Referral(Channel::Scan)))
     }

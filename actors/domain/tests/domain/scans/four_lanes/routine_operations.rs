@@ -493,3 +493,23 @@ fn observe_only_lane_holds_suspicious_container_but_raises_no_exit_alarm() {
         });
     }
 }
+
+#[test]
+fn a_suspicious_scan_after_the_ordinary_exit_of_an_unknown_container_raises_an_alarm() {
+    let mut site = Site::new(Transport::Files);
+    for lane in Vec::from_iter(site.ledger.lanes().map(|(lane, _)| lane)) {
+        crate::scans::lanes::set_observe_only(&mut site, lane);
+    }
+    let (equipment, gate) = (id(CONTAINER), String::new());
+    site.external("gate", ExternalBody::RecordExit { equipment, gate })
+        .unwrap();
+    assert!(!alarms(&site).contains(&format!("exit:{CONTAINER}")));
+    site.drive_with(
+        &[CONTAINER],
+        Load {
+            has_radiation_source: true,
+            ..Load::default()
+        },
+    );
+    assert!(alarms(&site).contains(&format!("late:{CONTAINER}")));
+}

@@ -4,6 +4,7 @@ use portcullis_domain::checks::{CheckKind, CheckState, NotMadeReason};
 use portcullis_domain::command::{TargetingCommand, VisitCommand};
 use portcullis_domain::event::Amendment;
 use portcullis_domain::id::{ClusterId, EntryNo};
+use portcullis_domain::ledger::OrderEffect;
 use portcullis_domain::scan_waiver::WaiverChange::{self, Confirm, End, Propose, Revoke};
 use portcullis_domain::scan_waiver::WaiverTerms;
 use portcullis_domain::visit::{Agency, StopKey, StopTarget};
@@ -244,6 +245,29 @@ fn a_referral_yields_only_to_a_later_list() {
         assert!(site.may_leave(CONTAINER));
         site.assert_consistent();
     }
+}
+
+#[test]
+fn a_rule_yields_only_to_a_list_and_an_order_reports_the_waiver() {
+    let mut site = site_with(Transport::Files, Some(full_budget()));
+    site.add_rule("DE", Channel::Scan).unwrap();
+    let targeted = "TSTU1000003";
+    site.declare(
+        targeted,
+        Manifest {
+            dispatch_country: "DE".into(),
+            ..cuscar("N", "090111", 12)
+        },
+    );
+    waive(&mut site, &[]);
+    assert_eq!(release_blockers(&site, targeted), [Blocker::Scan]);
+    waive(&mut site, &[targeted]);
+    assert!(site.may_leave(targeted));
+    let (containers, confirmed) = (vec![id(targeted)], false);
+    site.targeting("kim", TargetingCommand::OrderScans { containers, confirmed })
+        .unwrap();
+    assert_eq!(site.ledger.order_effect(&id(targeted)), OrderEffect::Waived);
+    site.assert_consistent();
 }
 
 #[test]
