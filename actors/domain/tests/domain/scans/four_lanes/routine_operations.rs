@@ -503,7 +503,7 @@ fn a_suspicious_scan_after_the_ordinary_exit_of_an_unknown_container_raises_an_a
     let (equipment, gate) = (id(CONTAINER), String::new());
     site.external("gate", ExternalBody::RecordExit { equipment, gate })
         .unwrap();
-    assert!(!alarms(&site).contains(&format!("exit:{CONTAINER}")));
+    assert!(!alarms(&mut site).contains(&format!("exit:{CONTAINER}")));
     site.drive_with(
         &[CONTAINER],
         Load {
@@ -511,5 +511,5 @@ fn a_suspicious_scan_after_the_ordinary_exit_of_an_unknown_container_raises_an_a
             ..Load::default()
         },
     );
-    assert!(alarms(&site).contains(&format!("late:{CONTAINER}")));
+    assert!(alarms(&mut site).contains(&format!("late:{CONTAINER}")));
 }
