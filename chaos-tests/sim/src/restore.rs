@@ -12,6 +12,7 @@ use portcullis_domain::id::{ClusterId, InspectionNo, NodeId, Timestamp};
 use portcullis_domain::ledger::Ledger;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::recovery_service_client::RecoveryServiceClient;
+use tonic::Code;
 use tonic::transport::Channel;
 
 use crate::control::OPERATOR_HOST;
@@ -21,6 +22,7 @@ use crate::world::World;
 
 const RESTORED_CLUSTER: ClusterId = ClusterId([0x52; 16]);
 const RESTORED_NODE: u64 = 99;
+const RETRY_DELAY: Duration = Duration::from_millis(130);
 const STAGE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Returns a node's ledger, if it has a release for a freeze to suspend.
@@ -124,7 +126,14 @@ async fn end_freeze(channel: Channel) -> anyhow::Result<()> {
             reason: "checked".to_owned(),
             accepted: entries.iter().map(|entry| entry.number).collect(),
         };
-        if !client.confirm_recovery(request).await?.into_inner().frozen {
+        let response = loop {
+            match client.confirm_recovery(request.clone()).await {
+                // Some plans allow very few pending commands.
+                Err(status) if status.code() == Code::ResourceExhausted => tokio::time::sleep(RETRY_DELAY).await,
+                response => break response?.into_inner(),
+            }
+        };
+        if !response.frozen {
             return Ok(());
         }
     }

@@ -280,3 +280,28 @@ fn only_customs_sees_the_visit_of_a_record_without_a_number() {
     case.equipment = "NOID1234565".parse().unwrap();
     assert!(reader(&[(Role::System, None)]).lists(&case));
 }
+
+#[test]
+fn a_gate_can_tell_an_observed_container_from_a_released_one_and_sees_no_placeholder() {
+    use pb::container_instruction::Action;
+    use portcullis_domain::inspection::Stage;
+    use portcullis_driver::{LedgerDriver, build};
+
+    for (number, stage, expected) in [
+        ("MSKU1234565", Stage::Observed, Some(Action::OwnProcedure)),
+        ("MSKU1234565", Stage::Released, Some(Action::Leave)),
+        ("NOID0123456789ABC", Stage::Released, None),
+    ] {
+        let mut port = LedgerDriver::at_version(portcullis_domain::version::Version::NEWEST);
+        let announcement = build::announcement("MSKU1234565".parse().unwrap(), "T1", Default::default());
+        let no = port.announce(announcement).unwrap();
+        let mut case = Inspection::clone(&port.inspection(no));
+        (case.equipment, case.stage) = (number.parse().unwrap(), stage);
+        let action = |ledger: &Ledger| {
+            crate::terminal::encode_container_instruction(ledger, &case, ledger.now()).map(|shown| shown.action())
+        };
+        assert_eq!(action(&port.ledger), expected);
+        let frozen = port.ledger.clone_for_restore();
+        assert_eq!(action(&frozen), expected.map(|_| Action::Wait));
+    }
+}
