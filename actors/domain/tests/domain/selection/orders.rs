@@ -191,7 +191,9 @@ fn a_manifest_after_the_exit_leaves_no_release_behind() {
     let mut port = observing_office();
     assert_eq!(gate_out(&mut port), (false, false));
     port.wait(2 * DAY_MS);
-    port.announce(CONTAINER, "DE");
+    port.announce_only(CONTAINER, "DE");
+    port.profile(CONTAINER);
+    port.run_selection(CONTAINER, SelectionInputs::default());
     assert!(port.ledger.open_inspection(&id(CONTAINER)).is_none());
     assert!(port.ledger.alarms().get(&AlarmKey::Exit(id(CONTAINER))).is_none());
     port.assert_consistent();

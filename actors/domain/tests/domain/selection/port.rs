@@ -191,8 +191,13 @@ impl Port {
     }
 
     pub(crate) fn select(&mut self, container: &str, inputs: SelectionInputs) -> Stage {
-        self.0.select(self.case(container).no, &DRAW_SECRET, inputs).unwrap();
+        self.run_selection(container, inputs);
         self.stage(container)
+    }
+
+    /// Like `select`, for a selection that may end the visit.
+    pub(crate) fn run_selection(&mut self, container: &str, inputs: SelectionInputs) {
+        self.0.select(self.case(container).no, &DRAW_SECRET, inputs).unwrap();
     }
 
     /// Profiles the container and runs selection, as the fusion engine and the selector would.
