@@ -13,6 +13,8 @@ pub const FIELD: &str = "device";
 const PANEL_BACKGROUND_RATES: std::ops::RangeInclusive<f64> = 50.0..=20_000.0;
 /// A detector is stuck if Poisson counts would repeat as often with a lower probability than this.
 const REPEAT_PROBABILITY_MIN: f64 = 1e-11;
+/// A working counter updates at least this often.
+const UPDATE_INTERVAL_MAX_S: f64 = 1.1;
 /// The count rate is compared with the background over this time.
 const SHADOW_WINDOW_S: f64 = 2.4;
 /// A neutron burst exceeds the median sample by this many standard deviations.
@@ -56,12 +58,14 @@ fn count_rate(series: &[&DetectorCounts]) -> Option<f64> {
 
 /// Returns whether a run of equal counts is too long for chance. A counter that is polled faster than it updates repeats
 /// every value, so the shortest complete run counts as one measurement.
-fn is_stuck(counts: &[u64]) -> bool {
+fn is_stuck(counts: &[u64], sample_s: f64) -> bool {
     let runs = Vec::from_iter(counts.chunk_by(u64::eq));
-    let samples_per_update = match &runs[..] {
+    let shortest_run = match &runs[..] {
         [_, complete @ .., _] if complete.len() > 1 => complete.iter().map(|run| run.len()).min().unwrap_or(1),
         _ => 1,
     };
+    let is_polled = sample_s > 0.0 && shortest_run as f64 * sample_s <= UPDATE_INTERVAL_MAX_S;
+    let samples_per_update = if is_polled { shortest_run } else { 1 };
     runs.iter().any(|run| {
         let repeat_probability = 1.0 / (std::f64::consts::TAU * run[0] as f64).sqrt();
         let repeats = (run.len() - 1) / samples_per_update;
@@ -100,7 +104,8 @@ fn fault(pass: &[RadiationSample], background: &[RadiationSample]) -> Option<Det
         return Some(detail!("portal-counts-low"));
     }
     pass.into_iter().find_map(|(name, series)| {
-        if is_stuck(&Vec::from_iter(series.iter().map(|item| item.counts))) {
+        let counts = Vec::from_iter(series.iter().map(|item| item.counts));
+        if is_stuck(&counts, live_time_s(&series) / series.len() as f64) {
             return Some(detail!("portal-counts-stuck"));
         }
         let rate_min = SHADOW_SHARE_MIN * count_rate(background.get(name)?)?;
@@ -124,9 +129,9 @@ mod tests {
         for samples_per_update in [1, 10] {
             let polled =
                 |updates: &[u64]| Vec::from_iter(updates.iter().flat_map(|count| vec![*count; samples_per_update]));
-            assert!(!is_stuck(&polled(&[400, 381, 417, 417, 395])));
-            assert!(is_stuck(&polled(&[400; 8])));
-            assert!(is_stuck(&polled(&[&[381, 417][..], &[400; 8], &[395]].concat())));
+            assert!(!is_stuck(&polled(&[400, 381, 417, 417, 395]), 0.1));
+            assert!(is_stuck(&polled(&[400; 8]), 0.1));
+            assert!(is_stuck(&polled(&[&[381, 417][..], &[400; 8], &[395]].concat()), 0.1));
         }
     }
 }
