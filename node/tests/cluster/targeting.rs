@@ -135,7 +135,10 @@ async fn scans_are_waived_and_alarms_acknowledged_in_bulk() {
     let waiver = async |who: &str, line: &str| run(who, &format!("selection scan-waiver {line} --reason broken")).await;
     announce(&port, RULE_TARGET, "steel").await;
     wait_for_stage(&port, RULE_TARGET, "released").await;
-    a_new_rule_reselects(&port).await;
+    let orders = port.path("orders.txt");
+    std::fs::write(&orders, format!("{RULE_TARGET}\n{TIP_TARGET}\n")).unwrap();
+    port.run_as(BEN, &["selection", "order", &orders]).await.ok_json();
+    wait_for_stage(&port, RULE_TARGET, "queued").await;
 
     let id = waiver(BEN, "propose --terminal T1 --all").await.ok_json()["waiver"].take();
     assert_eq!(run(CLEO, "approvals").await.ok_json()["approvals"][0]["entry"], id);
