@@ -7,7 +7,13 @@ from pilot_gate import let_out, look_up, print_slip, scan_slip
 from pilot_site import csv_file
 from pilot_steps import Office, enrol_the_team, turn_second_readings_off
 from pilot_user import Account, User
-from pilot_waiver import acknowledge_together, check_waived, confirm_waiver, end_waiver, propose_waiver
+from pilot_waiver import (
+    acknowledge_together,
+    check_waived,
+    confirm_waiver,
+    end_waiver,
+    propose_waiver,
+)
 from playwright.sync_api import FilePayload, expect
 from reading_port import container_number, eventually
 
