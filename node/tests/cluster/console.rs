@@ -234,7 +234,7 @@ async fn one_administrator_and_two_officers_run_a_pilot_from_setup_to_enforcemen
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "slow: pilot"]
+#[ignore = "slow: firefox"]
 async fn an_office_scans_one_container_in_ten_with_a_guard_and_a_broken_scanner() {
     if ["zbarimg", "pdftoppm"]
         .into_iter()

@@ -278,7 +278,7 @@ async fn assert_bad_requests_are_refused(client: &mut Client) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "slow: membership"]
+#[ignore = "slow: integrations"]
 async fn a_client_that_stops_reading_delays_nobody_and_catches_up() {
     // More than one message holds, and more changes than a node retains for a subscriber.
     const CONTAINERS: usize = 1_150;
