@@ -46,6 +46,7 @@ pub(super) async fn run(installation: &Installation, settings: &mut Settings) ->
             .await?;
     }
     if !settings.provisioned {
+        wait_for_root_grant(&shell, deadline).await?;
         activate_policy(&shell).await?;
     }
     register_scanner(&shell).await?;
@@ -71,6 +72,24 @@ pub(super) async fn run(installation: &Installation, settings: &mut Settings) ->
 
 fn array_items(list: &Value) -> &[Value] {
     list.as_array().map_or(&[], Vec::as_slice)
+}
+
+/// Waits until the node has logged root's role. Before that, inviting the first administrator would lock root out.
+async fn wait_for_root_grant(shell: &RootShell<'_>, deadline: Instant) -> anyhow::Result<()> {
+    loop {
+        let listed = shell.run("access ls", &[ROOT_IDENTITY.name]).await?;
+        if array_items(&listed["grants"])
+            .iter()
+            .any(|entry| entry["grant"]["role"] == "administrator")
+        {
+            return Ok(());
+        }
+        anyhow::ensure!(
+            Instant::now() < deadline,
+            "the node has not granted root the administrator role"
+        );
+        tokio::time::sleep(START_POLL_INTERVAL).await;
+    }
 }
 
 /// Activates the X-ray-only policy if the cluster still has its initial policy.
