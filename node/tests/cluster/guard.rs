@@ -1,6 +1,7 @@
 //! The limits of the role `guard`, over every API method and console route of three nodes with TLS.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use portcullis_server::access::methods::{Callers, METHODS};
 use tokio::process::Command;
@@ -11,6 +12,7 @@ use crate::tls_cluster::TestSeaport;
 
 const OWN: &str = "MSKU1234565";
 const FOREIGN: &str = "TEMU3412100";
+const RATE_LIMIT_REFILL: Duration = Duration::from_secs(1);
 
 /// Sends a request as the guard, and returns the response with its headers and trailers.
 async fn fetch(port: &TestSeaport, path: &str, arguments: &[&str]) -> String {
@@ -30,6 +32,27 @@ async fn fetch(port: &TestSeaport, path: &str, arguments: &[&str]) -> String {
     String::from_utf8_lossy(&output.stdout).into_owned()
 }
 
+/// Returns the response unless it is a refusal. A node throttles a caller after 20 refusals a second, so any other
+/// response counts only on a second attempt, with the caller's allowance refilled.
+async fn fetch_unless_refused(port: &TestSeaport, path: &str, arguments: &[&str]) -> Option<String> {
+    let attempt = async || {
+        let response = fetch(port, path, arguments).await;
+        assert!(!response.contains("MSKU"), "{path}: {response}");
+        let is_refused = match path.starts_with("/portcullis.v1.") {
+            true => response.contains("grpc-status: 7"),
+            false => matches!(http_status(&response), "403" | "405") || response.contains("has none of the roles"),
+        };
+        (!is_refused).then_some(response)
+    };
+    attempt().await?;
+    tokio::time::sleep(RATE_LIMIT_REFILL).await;
+    attempt().await
+}
+
+fn http_status(response: &str) -> &str {
+    response.split(' ').nth(1).unwrap_or_default()
+}
+
 /// Returns the paths of the real router, which axum lists only in its debug output.
 fn console_routes() -> BTreeSet<String> {
     let router = portcullis_console::router(portcullis_console::Backend::new(tonic::service::Routes::default()));
@@ -46,8 +69,8 @@ async fn assert_api_is_limited(port: &TestSeaport) {
     for (method, _) in METHODS.iter().filter(|(_, callers)| *callers != Callers::Anybody) {
         // No body: over HTTP/2, curl can lose a refusal that arrives while it is still sending.
         let arguments = ["-Hcontent-type: application/grpc", "-XPOST"];
-        let response = fetch(port, &format!("/portcullis.v1.{method}"), &arguments).await;
-        if !response.contains("grpc-status: 7") {
+        let response = fetch_unless_refused(port, &format!("/portcullis.v1.{method}"), &arguments).await;
+        if response.is_some() {
             allowed.push(*method);
         }
     }
@@ -81,11 +104,8 @@ async fn assert_console_is_limited(port: &TestSeaport) {
         )
         .join("/");
         for arguments in [&[][..], &["--http1.1", "-drequest=1&verdict=IMAGE_VERDICT_CLEAR"]] {
-            let response = fetch(port, &path, arguments).await;
-            assert!(!response.contains("MSKU"), "{path}: {response}");
-            let status = response.split(' ').nth(1).unwrap_or_default();
-            if !matches!(status, "403" | "405") && !response.contains("has none of the roles") {
-                allowed.push(format!("{route} {status}"));
+            if let Some(response) = fetch_unless_refused(port, &path, arguments).await {
+                allowed.push(format!("{route} {}", http_status(&response)));
             }
         }
     }
@@ -147,6 +167,7 @@ async fn a_guard_only_looks_up_and_records_exits_at_their_terminal_and_needs_a_q
 
     assert_api_is_limited(&port).await;
     assert_console_is_limited(&port).await;
+    tokio::time::sleep(RATE_LIMIT_REFILL).await;
 
     for node in &mut port.nodes[1..] {
         node.kill().await.unwrap();
