@@ -82,6 +82,7 @@ pub use storage::blocking::Blocking;
 pub use storage::data_folder::{DataFolderError, FORMAT, data_folder_owner};
 pub use storage::disk::{Disk, DiskFile, Lock, RandomAccess, StdDisk};
 pub use storage::incarnation::incarnation_of;
+pub use storage::scrub_cursor::ScrubCursor;
 
 #[doc(hidden)]
 pub use compat::*;

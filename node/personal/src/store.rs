@@ -1,5 +1,6 @@
 //! Opens the database, and stores, reads and deletes records.
 
+mod backup;
 mod format;
 mod integrity;
 mod links;

@@ -1,25 +1,38 @@
 //! Re-reads stored files to detect corruption before they are needed. The caller schedules the scrubs.
 
+use std::convert::Infallible;
 use std::io::{self, ErrorKind};
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
-use tokio::time::{Instant, sleep};
+use portcullis_domain::store_fault::StoreKind;
 
 use crate::consensus::Consensus;
-
-/// After each file, a scrub sleeps for this multiple of the time spent checking it.
-const THROTTLE_FACTOR: u32 = 19;
+use crate::storage::scrub_cursor::{ScrubCursor, THROTTLE_FACTOR};
 
 impl Consensus {
+    /// Returns the cursor for scrubs of `store`.
+    pub fn scrub_cursor(&self, store: StoreKind) -> ScrubCursor {
+        let snapshots = &self.replica().snapshots;
+        ScrubCursor {
+            disk: Arc::clone(snapshots.disk()),
+            blocking: self.replica().blocking,
+            path: snapshots
+                .folder()
+                .with_file_name("meta")
+                .join(format!("scrub-{}", store.directory())),
+        }
+    }
+
     /// Checks every bundle (file) of the decision log. Use [`Self::log_damage`] to get the result.
     pub fn scrub_log(&self) -> BoxFuture<'_, ()> {
-        Box::pin(async {
-            for number in 0..self.log_coverage().bundles {
-                let began = Instant::now();
+        Box::pin(async move {
+            let check = |number| async move {
                 self.check_bundle(number).await;
-                sleep(began.elapsed() * THROTTLE_FACTOR).await;
-            }
+                Ok::<(), Infallible>(())
+            };
+            let cursor = self.scrub_cursor(StoreKind::DecisionLog);
+            let Ok(()) = cursor.run(self.log_coverage().bundles, 0, check).await;
         })
     }
 
@@ -57,20 +70,20 @@ impl Consensus {
         intact
     }
 
-    /// Checks every raw reading, one pack file at a time. Begins with the pack at index `start` modulo the pack count.
-    /// Varying `start` prevents repeated restarts from always leaving the same packs unchecked.
+    /// Checks every raw reading, one pack file at a time. Resumes an interrupted scrub, or else begins with the pack
+    /// at index `start` modulo the pack count.
     pub fn scrub_readings(&self, start: usize) -> BoxFuture<'_, ()> {
         Box::pin(async move {
-            let mut packs = self.readings().blobs().pack_numbers();
-            let first = start.checked_rem(packs.len()).unwrap_or(0);
-            packs.rotate_left(first);
-            for number in packs {
-                let (began, blobs) = (Instant::now(), self.readings().blobs().clone());
+            let packs = &self.readings().blobs().pack_numbers();
+            let check = |index: u64| async move {
+                let (number, blobs) = (packs[index as usize], self.readings().blobs().clone());
                 if let Err(error) = self.replica().blocking.run(move || blobs.scrub(number)).await {
                     tracing::error!(%error, "a pack of raw readings cannot be checked");
                 }
-                sleep(began.elapsed() * THROTTLE_FACTOR).await;
-            }
+                Ok::<(), Infallible>(())
+            };
+            let cursor = self.scrub_cursor(StoreKind::Readings);
+            let Ok(()) = cursor.run(packs.len() as u64, start as u64, check).await;
         })
     }
 

@@ -235,6 +235,10 @@ impl Snapshots {
         self.folder.join(format!("incoming-{transfer_id}{TEMP_SUFFIX}"))
     }
 
+    pub(crate) fn folder(&self) -> &Path {
+        &self.folder
+    }
+
     pub(crate) fn disk(&self) -> &Arc<dyn Disk> {
         &self.disk
     }

@@ -19,3 +19,4 @@ pub(crate) mod encoding;
 pub(crate) mod faulty_disk;
 pub(crate) mod incarnation;
 pub(crate) mod remedy;
+pub(crate) mod scrub_cursor;

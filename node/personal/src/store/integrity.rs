@@ -1,5 +1,6 @@
 //! Detects corruption and salvages records from a damaged store. Neither modifies the store.
 
+use std::ops::RangeInclusive;
 use std::path::Path;
 
 use portcullis_domain::id::Digest;
@@ -89,6 +90,12 @@ impl Store {
     /// # Errors
     /// Fails with [`Error::Damaged`] if a page, the pseudonym key or an index is corrupt.
     pub fn check(&self) -> Result<Vec<Digest>, Error> {
+        self.check_structure()?;
+        self.check_records(1..=i64::MAX)
+    }
+
+    /// Runs the part of [`Self::check`] that covers pages, indexes and the key.
+    pub fn check_structure(&self) -> Result<(), Error> {
         let snapshot = self.db.unchecked_transaction()?;
         let sql = &mut Statements::new(&snapshot);
         let integrity_result: String = snapshot.query_row("PRAGMA integrity_check(1)", [], |row| row.get(0))?;
@@ -107,9 +114,16 @@ impl Store {
         let owned = snapshot.query_row(CELLS_ARE_OWNED, [SMALL_CELL_MAX_BYTES as u32], |row| row.get(0))?;
         ensure(owned, "it holds data that belongs to no record")?;
         let mutual = snapshot.query_row(PAIRS_ARE_MUTUAL, [], |row| row.get(0))?;
-        ensure(mutual, "the index of aliases is inconsistent")?;
-        let (mut position, mut mismatched) = (0, Vec::new());
-        while let Some(entry) = RecordRow::first_after(sql, position)? {
+        ensure(mutual, "the index of aliases is inconsistent")
+    }
+
+    /// Runs the part of [`Self::check`] that covers the records at these positions.
+    pub fn check_records(&self, positions: RangeInclusive<i64>) -> Result<Vec<Digest>, Error> {
+        let snapshot = self.db.unchecked_transaction()?;
+        format::create_views(&snapshot)?;
+        let sql = &mut Statements::new(&snapshot);
+        let (mut position, mut mismatched) = (positions.start().saturating_sub(1), Vec::new());
+        while let Some(entry) = RecordRow::first_after(sql, position)?.filter(|entry| positions.contains(&entry.no)) {
             position = entry.no;
             match entry.read(sql) {
                 Ok(Lookup::Found(record)) => {
@@ -126,22 +140,37 @@ impl Store {
     /// Runs [`Self::check`] on a store that this process already has open. Uses a separate connection, which bypasses
     /// the main connection's cache and does not delay its writes.
     pub fn check_files(directory: &Path) -> Result<Vec<Digest>, Error> {
+        Self::read_files(directory, Self::check)
+    }
+
+    /// Calls `read` with a separate connection, as [`Self::check_files`] does.
+    pub fn read_files<T>(directory: &Path, read: impl FnOnce(&Self) -> Result<T, Error>) -> Result<T, Error> {
         let reader = Self {
             _lock: Some(files::lock_for_reading(directory)?),
             db: files::connect(directory)?,
             directory: None,
         };
-        reader.check()
+        read(&reader)
     }
 
     /// Passes every intact record and every tombstone to `visit`, oldest first. Returns the number of corrupt records
     /// and unreadable ranges skipped.
     pub fn salvage(&self, mut visit: impl FnMut(Digest, Lookup<Record>) -> Result<(), Error>) -> Result<u64, Error> {
-        let (sql, mut position, mut consecutive_unreadable, mut skipped) = (&mut self.statements(), 0_i64, 0, 0);
+        self.salvage_range(1..=i64::MAX, |_, id, found| visit(id, found))
+    }
+
+    /// Like [`Self::salvage`], for the records at these positions. Also passes each record's position.
+    pub fn salvage_range(
+        &self,
+        positions: RangeInclusive<i64>,
+        mut visit: impl FnMut(i64, Digest, Lookup<Record>) -> Result<(), Error>,
+    ) -> Result<u64, Error> {
+        let (sql, mut consecutive_unreadable, mut skipped) = (&mut self.statements(), 0, 0);
+        let mut position = positions.start().saturating_sub(1);
         while consecutive_unreadable < MAX_UNREADABLE_ROWS {
             let entry = match RecordRow::first_after(sql, position) {
-                Ok(Some(entry)) => entry,
-                Ok(None) => break,
+                Ok(Some(entry)) if positions.contains(&entry.no) => entry,
+                Ok(_) => break,
                 Err(Error::Damaged(_)) => {
                     skipped += u64::from(consecutive_unreadable == 0);
                     (position, consecutive_unreadable) = (position.saturating_add(1), consecutive_unreadable + 1);
@@ -152,7 +181,7 @@ impl Store {
             (position, consecutive_unreadable) = (entry.no, 0);
             match entry.read(sql) {
                 Ok(Lookup::Missing) => {}
-                Ok(found) => visit(entry.id, found)?,
+                Ok(found) => visit(entry.no, entry.id, found)?,
                 Err(Error::Damaged(_) | Error::Mismatch(_)) => skipped += 1,
                 Err(error) => return Err(error),
             }

@@ -32,7 +32,7 @@ pub struct MissingPersonalRecords {
 }
 
 impl MissingPersonalRecords {
-    fn new(missing: u64, reader: &HistoryReader) -> Self {
+    pub(super) fn new(missing: u64, reader: &HistoryReader) -> Self {
         let counts = reader.ledger().alarms().iter().filter_map(|(key, alarm)| match key {
             AlarmKey::LostPersonal(count) if alarm.acknowledged.is_some() => Some(*count),
             _ => None,

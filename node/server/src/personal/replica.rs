@@ -92,12 +92,15 @@ impl Replica {
         self.backend.disk.is_real()
     }
 
-    /// Verifies the files and drops records whose content does not match their hash. Returns whether any were dropped.
-    pub(super) async fn scrub(&self) -> Result<bool, Error> {
+    /// Runs `check` on the files and drops the damaged records that it returns. Returns whether any were dropped.
+    pub(super) async fn scrub(
+        &self,
+        check: impl FnOnce(&Store) -> Result<Vec<Digest>, Error> + Send + 'static,
+    ) -> Result<bool, Error> {
         // The first use creates or migrates the files.
         self.with_store(|_| Ok(())).await?;
         let directory = self.backend.directory.clone();
-        let mismatched = tasks::run_detached(move || Store::check_files(&directory)).await??;
+        let mismatched = tasks::run_detached(move || Store::read_files(&directory, check)).await??;
         if mismatched.is_empty() {
             return Ok(false);
         }

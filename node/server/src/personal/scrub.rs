@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use futures::FutureExt as _;
 use portcullis_consensus::Consistency;
-use portcullis_domain::id::NodeId;
+use portcullis_domain::id::{Digest, NodeId};
 use portcullis_domain::store_fault::{StoreCondition, StoreFault, StoreKind};
-use portcullis_personal::Error;
+use portcullis_personal::{Error, Store};
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, timeout};
 use tonic::Status;
@@ -20,6 +20,7 @@ const SLOW_SCRUB_THRESHOLD: Duration = Duration::from_secs(1);
 const RESULT_TTL: Duration = Duration::from_secs(600);
 /// A scrub's read failure is reported repeatedly, because a successful write would otherwise clear the fault.
 const FAULT_REPORT_INTERVAL: Duration = Duration::from_secs(5);
+const RECORDS_PER_STEP: i64 = 4096;
 
 #[derive(Default)]
 pub(super) struct ScrubState {
@@ -77,23 +78,39 @@ impl PersonalData {
     async fn scrub_when_due(&self) {
         let (scrubs, health, mut pause) = (&self.0.scrubs, &self.0.health, FIRST_SCRUB_DELAY);
         loop {
-            let mut requested = timeout(pause, scrubs.trigger.notified()).await.is_ok();
+            let requested = timeout(pause, scrubs.trigger.notified()).await.is_ok();
             let cursor_check = self.check_cursor().await;
             let started_at = Instant::now();
-            let result = cursor_check.and(self.scrub().await);
+            let check = move |store: &Store| match requested {
+                true => store.check(),
+                false => store.check_structure().map(|()| Vec::new()),
+            };
+            let mut result = cursor_check.and(self.scrub(check).await);
+            let unpaced_duration = started_at.elapsed();
+            if !requested && result.is_ok() {
+                tokio::select! {
+                    biased;
+                    // An erasure cannot wait for the paced scrub, so start a full one.
+                    () = scrubs.trigger.notified() => {
+                        scrubs.trigger.notify_one();
+                        continue;
+                    }
+                    scrubbed = self.scrub_records_in_steps() => result = scrubbed,
+                }
+            }
             let duration = started_at.elapsed();
             match &result {
                 Ok(()) => health.clear(StoreKind::Personal, StoreCondition::Damaged, duration),
                 Err(Error::Damaged(cause)) => health.report(StoreKind::Personal, StoreCondition::Damaged, cause),
                 Err(Error::Storage(_) | Error::Mismatch(_)) => {}
             }
-            if duration > SLOW_SCRUB_THRESHOLD {
+            if requested && duration > SLOW_SCRUB_THRESHOLD {
                 // This result also satisfies requests that arrived during the scrub.
-                requested |= scrubs.trigger.notified().now_or_never().is_some();
+                scrubs.trigger.notified().now_or_never();
             }
             pause = match result {
-                Err(Error::Storage(_)) => FAULT_REPORT_INTERVAL.max(20 * duration),
-                _ => scrub_interval(duration),
+                Err(Error::Storage(_)) => FAULT_REPORT_INTERVAL.max(20 * unpaced_duration),
+                _ => scrub_interval(unpaced_duration),
             };
             scrubs.latest.send_replace(Some(ScrubRun {
                 started_at,
@@ -104,8 +121,21 @@ impl PersonalData {
         }
     }
 
-    async fn scrub(&self) -> Result<(), Error> {
-        if self.0.replica.scrub().await? {
+    async fn scrub_records_in_steps(&self) -> Result<(), Error> {
+        let last = self.0.replica.with_store(|store| store.last_position()).await?;
+        let check = |step: u64| {
+            let after = step as i64 * RECORDS_PER_STEP;
+            self.scrub(move |store| store.check_records(after + 1..=after + RECORDS_PER_STEP))
+        };
+        let cursor = self.0.consensus.scrub_cursor(StoreKind::Personal);
+        cursor.run((last / RECORDS_PER_STEP) as u64 + 1, 0, check).await
+    }
+
+    async fn scrub(
+        &self,
+        check: impl FnOnce(&Store) -> Result<Vec<Digest>, Error> + Send + 'static,
+    ) -> Result<(), Error> {
+        if self.0.replica.scrub(check).await? {
             self.0.record_missing.notify_one();
             // Trigger a purge of the files, because the dropped records may hold a name that is about to be erased.
             self.0.erasure_count.send_modify(|count| *count += 1);
