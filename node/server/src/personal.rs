@@ -16,6 +16,7 @@ mod purge;
 mod refill;
 mod replica;
 mod replica_status;
+mod rounds;
 mod scrub;
 mod sealing;
 mod serve;
@@ -24,6 +25,7 @@ mod writes;
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::sync::atomic::AtomicUsize;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
@@ -52,6 +54,7 @@ pub(crate) use self::parties::NamedParty;
 use self::peers::Peers;
 use self::refill::MissingCounts;
 use self::replica::Replica;
+use self::rounds::Rounds;
 pub(crate) use self::sealing::InspectionRef;
 pub(crate) use self::serve::ReplicaService;
 pub(crate) use self::withheld::{AlternateCommandForm, examination_texts};
@@ -82,6 +85,8 @@ struct Shared {
     pins: Mutex<BTreeMap<Digest, Instant>>,
     /// The parties whose names this node has replaced with commitments, in commands that it has not responded to yet.
     in_flight: Mutex<InFlightParties>,
+    /// The number of requests that have parties in `in_flight`.
+    requests_with_parties: AtomicUsize,
     /// Checks the names of a container's collectors (the haulier, driver and vehicle that pick it up) against the watch
     /// lists.
     screen_collectors: OnceLock<ScreeningFn>,
@@ -102,7 +107,8 @@ struct Shared {
     /// Signalled to skip the refill delay, because a caller is waiting for missing records.
     refill_now: Notify,
     missing_counts: Mutex<MissingCounts>,
-    writes: writes::Queue,
+    writes: Arc<Rounds<Vec<Arc<Record>>>>,
+    lease_reads: Arc<Rounds<()>>,
     health: StoreHealth,
     scrubs: scrub::ScrubState,
     backlog: fallback::Backlog,
@@ -132,6 +138,7 @@ impl PersonalData {
             call_timeout: config.limits.call,
             pins: Mutex::default(),
             in_flight: Mutex::default(),
+            requests_with_parties: AtomicUsize::new(0),
             screen_collectors: OnceLock::new(),
             vague_goods: VagueGoods::new(&config.goods.vague_terms),
             history_synced: Mutex::default(),
@@ -142,7 +149,8 @@ impl PersonalData {
             record_missing: Notify::new(),
             refill_now: Notify::new(),
             missing_counts: Mutex::default(),
-            writes: writes::Queue::default(),
+            writes: Arc::default(),
+            lease_reads: Arc::default(),
             health: heartbeats.store_health().clone(),
             scrubs: scrub::ScrubState::default(),
             backlog: fallback::Backlog::default(),

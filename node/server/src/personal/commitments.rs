@@ -54,13 +54,12 @@ impl KnownParties {
         in_flight: &mut Vec<Arc<Record>>,
         records: &mut Vec<Arc<Record>>,
     ) {
-        let mut manifest = Manifest::clone(packed);
         let legacy = if is_amendment {
             Vec::new()
         } else {
             self.legacy_parties(packed)
         };
-        for party in &mut manifest.parties {
+        for party in &mut packed.parties {
             let Personal::Open { salt, value } = &party.identity else {
                 continue;
             };
@@ -92,7 +91,6 @@ impl KnownParties {
                 });
             party.identity = Personal::Sealed(id);
         }
-        *packed = manifest.into();
     }
 
     /// If `new` duplicates a stored declaration that may predate cluster version 4, returns that declaration's parties,

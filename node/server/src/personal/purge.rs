@@ -55,6 +55,9 @@ impl PersonalData {
         if urgent {
             self.checkpoint().await?;
         }
+        // After a restore, every record is unreferenced until the log has been applied again.
+        let log_size = *self.0.consensus.watch_log_size().borrow();
+        self.wait_applied(log_size).await;
         let replica = &self.0.replica;
         let mut orphans = replica.with_store(|store| store.unreferenced()).await?;
         if !orphans.is_empty() {

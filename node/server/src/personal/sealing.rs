@@ -2,6 +2,7 @@
 //! separately. Active from cluster version 3.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
@@ -97,6 +98,7 @@ impl SealedBatch<'_> {
 impl Drop for SealedBatch<'_> {
     fn drop(&mut self) {
         if !self.containers.is_empty() {
+            self.personal.0.requests_with_parties.fetch_sub(1, Ordering::Relaxed);
             let mut in_flight = self.personal.0.in_flight.lock().unwrap_or_else(PoisonError::into_inner);
             self.containers
                 .iter()
@@ -325,8 +327,7 @@ impl PersonalData {
             // Catch up with the leader first. A lagging node would miss the commitments of a container that was just
             // announced. It could also see an old cluster version, and so drop the parties' addresses below.
             if consensus.with_ledger(is_enabled) {
-                let read = consensus.read(Consistency::Lease).await;
-                read.map_err(|error| no_quorum(&error.to_string()))?;
+                self.catch_up_with_leader().await?;
             }
             self.sync_cluster_version().await?;
         }
@@ -387,6 +388,9 @@ impl PersonalData {
                     }
                     let mut in_flight = self.0.in_flight.lock().unwrap_or_else(PoisonError::into_inner);
                     if is_first_in_batch {
+                        if sealed.containers.is_empty() {
+                            self.0.requests_with_parties.fetch_add(1, Ordering::Relaxed);
+                        }
                         in_flight.acquire(equipment);
                         sealed.containers.push(equipment.clone());
                     }
@@ -444,6 +448,19 @@ impl PersonalData {
         }
     }
 
+    /// Waits until this node has applied every write that was acknowledged before the call. Concurrent calls share a read.
+    async fn catch_up_with_leader(&self) -> Result<(), Status> {
+        let personal = self.clone();
+        let read = move |_| {
+            let consensus = personal.0.consensus.clone();
+            async move {
+                let view = consensus.read(Consistency::Lease).await;
+                view.map(drop).map_err(|error| no_quorum(&error.to_string()))
+            }
+        };
+        self.0.lease_reads.join((), 1, read).await
+    }
+
     /// Brings this node's view of the cluster version up to date. With a stale version, it would write names to the
     /// Raft log.
     pub(super) async fn sync_cluster_version(&self) -> Result<(), Status> {
@@ -452,10 +469,7 @@ impl PersonalData {
             return Ok(());
         }
         if !consensus.members().is_empty() {
-            consensus
-                .read(Consistency::Lease)
-                .await
-                .map_err(|error| no_quorum(&error.to_string()))?;
+            self.catch_up_with_leader().await?;
         }
         if consensus.with_ledger(|ledger| ledger.cluster().is_none()) {
             let reason = detail!("cluster-still-starting");
