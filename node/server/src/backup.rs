@@ -17,6 +17,7 @@ pub(crate) mod alarms;
 mod personal;
 mod readings;
 mod recovery;
+mod restore;
 mod salvage;
 mod status;
 pub mod store;
@@ -43,6 +44,7 @@ use tonic::transport::Endpoint;
 pub use self::personal::{MissingPersonalRecords, PersonalRecords};
 pub use self::recovery::promotion::Promotion;
 pub use self::recovery::recover;
+pub use self::restore::restore;
 pub use self::status::{
     last_off_site_ms, last_success_ms, note_erasure_blocked, note_failure, note_off_site, note_restore_test,
     note_success,
@@ -395,7 +397,7 @@ fn is_not_found(error: &anyhow::Error) -> bool {
 /// # Errors
 /// Fails if a file is missing or corrupt.
 pub fn verify(from: &Path) -> anyhow::Result<Manifest> {
-    let (manifest, damage) = verify_restorable(from)?;
+    let (manifest, _, damage) = verify_restorable(from)?;
     ensure!(
         damage.is_empty(),
         "{}. Its log and state can be restored",
@@ -405,7 +407,7 @@ pub fn verify(from: &Path) -> anyhow::Result<Manifest> {
 }
 
 /// Like [`verify`], but returns the damage to personal data and the access log, which does not prevent a restore.
-fn verify_restorable(from: &Path) -> anyhow::Result<(Manifest, Vec<String>)> {
+fn verify_restorable(from: &Path) -> anyhow::Result<(Manifest, HistoryReader, Vec<String>)> {
     let path = from.join(MANIFEST);
     let text = std::fs::read_to_string(&path).with_context(|| format!("--from: reading {}", path.display()))?;
     let manifest = Manifest::parse(&text).with_context(|| {
@@ -441,7 +443,7 @@ fn verify_restorable(from: &Path) -> anyhow::Result<(Manifest, Vec<String>)> {
         path.display()
     );
     reader.verify().context("checking the decision log of the backup")?;
-    Ok((manifest, damage))
+    Ok((manifest, reader, damage))
 }
 
 /// Checks a backup like [`verify`], and counts its readings and personal records. Copies the personal records to the
@@ -473,71 +475,6 @@ pub fn is_caused_by_corruption(error: &anyhow::Error) -> bool {
             || matches!(cause.downcast_ref(), Some(portcullis_personal::Error::Storage(_)))
     };
     !error.chain().any(is_environment_error)
-}
-
-/// Restores a backup into the data directory of a new cluster's first node. The new cluster continues the backup's log.
-///
-/// # Errors
-/// Fails if the log, the snapshot or a readings file is corrupt, or `data_dir` is not empty.
-pub fn restore(
-    from: &Path,
-    data_dir: &Path,
-    cluster: ClusterId,
-    node: NodeId,
-    address: &str,
-) -> anyhow::Result<Backup> {
-    let (manifest, mut damage) = verify_restorable(from)?;
-    ensure!(
-        cluster != manifest.cluster,
-        "--cluster-id: a restored cluster needs a new id, different from that of the backed-up cluster"
-    );
-    ensure!(
-        is_absent_or_empty(data_dir)?,
-        "--data-dir: {} is not empty; specify a directory that does not exist yet",
-        data_dir.display()
-    );
-    let reader = open_history(from)?;
-    let readings = reader.referenced_readings().context("looking for raw readings")?;
-    let written = write_data_dir(from, data_dir, &manifest, &reader, cluster, node, address);
-    let written = written.and_then(|salvage_warning| {
-        damage.extend(salvage_warning);
-        personal::count_missing_after_restore(data_dir, &reader)
-    });
-    if written.is_err() {
-        // Remove the partial directory, which would look like a node that lost its data.
-        let _ = std::fs::remove_dir_all(data_dir);
-    }
-    written.map(|missing_records| Backup {
-        manifest,
-        readings,
-        unasked: None,
-        personal: Some(missing_records),
-        damage,
-    })
-}
-
-/// Writes the restored data directory. Returns a warning if personal data had to be salvaged.
-fn write_data_dir(
-    from: &Path,
-    data_dir: &Path,
-    manifest: &Manifest,
-    reader: &HistoryReader,
-    cluster: ClusterId,
-    node: NodeId,
-    address: &str,
-) -> anyhow::Result<Option<String>> {
-    let mut writer = HistoryWriter::create(&offline_settings(data_dir, cluster, node))?;
-    for leaf in reader.leaves(0) {
-        writer.push(leaf?.1)?;
-    }
-    for name in manifest.files.keys().filter(|name| name.starts_with("blobs/")) {
-        copy_file(&from.join(name), data_dir, name)?;
-    }
-    let salvage_warning = personal::restore(from, manifest, data_dir)?;
-    access_log::copy(from, manifest.node, data_dir)?;
-    let members = BTreeMap::from([(node.0, Member::new(address))]);
-    writer.finish(&reader.ledger().clone_for_restore(), members)?;
-    Ok(salvage_warning)
 }
 
 /// Creates the data directory for the first node of a new, empty cluster. A node with `cluster.bootstrap` set would

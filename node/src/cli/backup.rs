@@ -78,12 +78,12 @@ pub(super) struct SourceArgs {
 }
 
 /// A backup in a local directory, possibly downloaded from a store.
-pub(super) struct LocalBackup {
-    pub(super) directory: PathBuf,
+struct LocalBackup {
+    directory: PathBuf,
     /// Whether the backup was made with raw readings.
     with_readings: bool,
     /// Damaged or missing objects found during the download.
-    pub(super) damage: Vec<String>,
+    damage: Vec<String>,
     _download_dir: Option<TempDir>,
 }
 
@@ -113,12 +113,11 @@ impl SourceArgs {
         Ok(())
     }
 
-    /// Returns the backup as a local directory. A backup in a store is first downloaded into `scratch`.
-    pub(super) async fn fetch(
+    /// Looks the backup up, and creates a directory in `scratch` for its download. Returns `None` unless `--from` is a store.
+    pub(super) async fn find_in_store(
         &self,
         scratch: &Path,
-        map_download_error: fn(&anyhow::Error) -> Failure,
-    ) -> Result<LocalBackup, Failure> {
+    ) -> Result<Option<(Store, BackupRecord, TempDir)>, Failure> {
         let Some(url) = store_url(&self.from) else {
             if self.backup.is_some() {
                 return Err(Failure::usage(
@@ -126,6 +125,19 @@ impl SourceArgs {
                     "a directory holds only one backup; this option requires the URL of a store",
                 ));
             }
+            return Ok(None);
+        };
+        let lookup = async {
+            let store = Store::open(url)?;
+            let record = store.find(self.backup.as_deref()).await?;
+            Ok((store, record, create_work_dir(scratch)?))
+        };
+        lookup.await.map(Some).map_err(|error| to_failure(&error))
+    }
+
+    /// Returns the backup as a local directory. A backup in a store is first downloaded into `scratch`.
+    async fn fetch(&self, scratch: &Path) -> Result<LocalBackup, Failure> {
+        let Some((store, record, work_dir)) = self.find_in_store(scratch).await? else {
             return Ok(LocalBackup {
                 directory: self.from.clone(),
                 with_readings: self
@@ -137,14 +149,8 @@ impl SourceArgs {
                 _download_dir: None,
             });
         };
-        let lookup = async {
-            let store = Store::open(url)?;
-            let record = store.find(self.backup.as_deref()).await?;
-            Ok((store, record, create_work_dir(scratch)?))
-        };
-        let (store, record, work_dir) = lookup.await.map_err(|error| to_failure(&error))?;
         let fetched = Box::pin(store.download(&record, work_dir.path(), true)).await;
-        let damage = fetched.map_err(|error| map_download_error(&error))?;
+        let damage = fetched.map_err(|error| read_error_to_failure(&error))?;
         Ok(LocalBackup {
             directory: work_dir.path().to_owned(),
             // `readings_through` is the number of log entries whose readings the backup covers.
@@ -520,7 +526,7 @@ fn read_error_to_failure(error: &anyhow::Error) -> Failure {
 /// Verifies a backup by reading it in full.
 pub(super) async fn check(output: &mut Output, args: &CheckBackupArgs) -> Result<Exit, Failure> {
     set_private_umask();
-    let fetched = args.source.fetch(&std::env::temp_dir(), read_error_to_failure).await?;
+    let fetched = args.source.fetch(&std::env::temp_dir()).await?;
     let is_backup = fetched.directory.join(backup::MANIFEST).exists();
     let checked = backup::check(&fetched.directory);
     let mut checked = checked.map_err(|error| {

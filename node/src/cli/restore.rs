@@ -101,11 +101,13 @@ pub(super) async fn restore(output: &mut Output, args: &RestoreArgs) -> Result<E
     let cluster = args.cluster_id.unwrap_or_else(|| ClusterId(rand::random()));
     args.source.require_single_cluster().await?;
     let (store, scratch) = (store_url(&args.source.from), parent_of(&data_dir));
-    let fetched = args.source.fetch(&scratch, to_failure).await?;
-    let restored = backup::restore(&fetched.directory, &data_dir, cluster, node, &address);
+    let restored = match args.source.find_in_store(&scratch).await? {
+        Some((store, record, work_dir)) => {
+            Box::pin(store.restore(&record, work_dir.path(), &data_dir, cluster, node, &address)).await
+        }
+        None => backup::restore(&args.source.from, &data_dir, cluster, node, &address),
+    };
     let mut backup = restored.map_err(|error| to_failure(&error))?;
-    backup.damage.extend_from_slice(&fetched.damage);
-    drop(fetched);
     let mut personal_data_sources = Vec::new();
     if let Some(url) = store {
         let fill_result = async {

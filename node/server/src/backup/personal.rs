@@ -282,8 +282,7 @@ pub(super) fn back_up(data_dir: &Path, backup: &Path) -> anyhow::Result<()> {
     parts(data_dir)?.try_for_each(|part| part.and_then(|(name, part)| add_part(backup, &name, &part)))
 }
 
-/// Reassembles the store from a backup's parts. Returns a warning if records had to be salvaged. The store may be ahead
-/// of the backed-up log, so its log position is reset and the new node relinks the records.
+/// Reassembles the store from a backup's parts. Returns a warning if records had to be salvaged.
 pub(super) fn restore(backup: &Path, manifest: &Manifest, data_dir: &Path) -> anyhow::Result<Option<String>> {
     let directory = data_dir.join(DIRECTORY);
     for (path, file) in &manifest.files {
@@ -294,7 +293,13 @@ pub(super) fn restore(backup: &Path, manifest: &Manifest, data_dir: &Path) -> an
                 .with_context(|| format!("restoring {path} to {}", directory.display()))?;
         }
     }
-    let damage = salvage::repair(&directory)?;
+    reset_copy(data_dir)
+}
+
+/// Checks a store that was copied page by page, and returns a warning if records had to be salvaged. The store may be
+/// ahead of the backed-up log, so its log position is reset and the new node relinks the records.
+pub(super) fn reset_copy(data_dir: &Path) -> anyhow::Result<Option<String>> {
+    let damage = salvage::repair(&data_dir.join(DIRECTORY))?;
     if let Some(mut store) = open_store(data_dir)? {
         store.reset_log_state()?;
     }

@@ -8,6 +8,7 @@ use anyhow::{Context as _, ensure};
 use portcullis_consensus::{Disk as _, StdDisk};
 use portcullis_domain::id::{ClusterId, NodeId};
 
+use super::restore::link_all;
 use super::{
     Backup, copy_file, create_private_dir, is_absent_or_empty, list_dir, offline_settings, open_history, read_owner,
     restore, snapshot_offline, write_manifest,
@@ -62,16 +63,4 @@ async fn replay(data_dir: &Path, replay_dir: &Path) -> anyhow::Result<()> {
     let mut replay_settings = offline_settings(replay_dir, old_cluster, node);
     replay_settings.commit_whole_log = true;
     snapshot_offline(replay_settings).await
-}
-
-/// Hard-links the immutable files of a subdirectory, or copies them if linking fails.
-fn link_all(from: &Path, to: &Path, folder: &str) -> anyhow::Result<()> {
-    create_private_dir(&to.join(folder))?;
-    for name in list_dir(&from.join(folder))? {
-        let path = format!("{folder}/{name}");
-        if std::fs::hard_link(from.join(&path), to.join(&path)).is_err() {
-            copy_file(&from.join(&path), to, &path)?;
-        }
-    }
-    Ok(())
 }

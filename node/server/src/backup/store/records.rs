@@ -4,8 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use anyhow::Context as _;
+use bytes::Bytes;
+use portcullis_consensus::Blocking;
 use portcullis_personal::{BackupParts, DIRECTORY};
 use tempfile::TempDir;
+use tokio::sync::mpsc;
 
 use super::backup_record::matches_digest_in_key;
 use super::{BackupRecord, Store, segments};
@@ -16,6 +19,8 @@ use crate::backup::{Backup, PersonalRecords};
 /// A backup packs personal records into objects called segments. Its last segments, about this many bytes, are
 /// downloaded first. They change with every backup, so they are pruned soonest.
 const TAIL_BYTES: usize = 4 << 20;
+/// Downloaded segments that may wait for the thread that builds the store.
+const QUEUED_SEGMENTS: usize = 32;
 
 impl Store {
     /// Writes a backup's personal data store into a new directory in `scratch`. Also returns which objects are damaged or missing.
@@ -37,35 +42,42 @@ impl Store {
                 .with_context(|| format!("writing to {}", directory.display()))?;
         }
         if !backup.segments.is_empty() {
-            let mut builder = Builder::create(&directory)?.upgraded()?;
-            let (mut tail, mut bytes) = (BTreeMap::new(), 0);
-            for digest in backup.segments.iter().rev() {
-                let segment = self.get(&backup.personal_key(digest)).await?.unwrap_or_default();
-                bytes += segment.len();
-                tail.insert(digest, segment);
-                if bytes >= TAIL_BYTES {
-                    break;
-                }
-            }
-            for digest in &backup.segments {
-                let key = backup.personal_key(digest);
-                let segment = match tail.remove(digest) {
-                    Some(segment) => segment,
-                    None => self.get(&key).await?.unwrap_or_default(),
-                };
-                let intact = matches_digest_in_key(&key, &segment);
-                // Tombstones have no checksum of their own, so ignore those in a damaged segment.
-                for (id, record) in segments::unpack(&segment).filter(|(_, record)| intact || record.is_some()) {
-                    builder.add(id, record)?;
-                }
-                damaged.extend((!intact).then_some(key));
-            }
-            builder.finish()?;
+            let (sender, receiver) = mpsc::channel(QUEUED_SEGMENTS);
+            let (downloaded, built) = futures::join!(
+                self.download_segments(backup, sender),
+                Blocking::Threads.run(move || Ok(build_store(&directory, receiver)))
+            );
+            damaged.extend(built??);
+            downloaded?;
         }
         let damage = damaged
             .iter()
             .map(|key| format!("{key} is missing or damaged in {}", self.url));
         Ok((copy, damage.collect()))
+    }
+
+    /// Sends each segment with its key, in order. Ends early if the receiver has failed.
+    async fn download_segments(&self, backup: &BackupRecord, to: mpsc::Sender<(String, Bytes)>) -> anyhow::Result<()> {
+        let (mut tail, mut bytes) = (BTreeMap::new(), 0);
+        for digest in backup.segments.iter().rev() {
+            let segment = self.get(&backup.personal_key(digest)).await?.unwrap_or_default();
+            bytes += segment.len();
+            tail.insert(digest, segment);
+            if bytes >= TAIL_BYTES {
+                break;
+            }
+        }
+        for digest in &backup.segments {
+            let key = backup.personal_key(digest);
+            let segment = match tail.remove(digest) {
+                Some(segment) => segment,
+                None => self.get(&key).await?.unwrap_or_default(),
+            };
+            if to.send((key, segment)).await.is_err() {
+                break;
+            }
+        }
+        Ok(())
     }
 
     /// Downloads the readable personal records of a backup into `scratch`.
@@ -126,4 +138,18 @@ impl Store {
         }
         Ok(notes)
     }
+}
+
+/// Builds a store from segments, and returns the keys of the damaged ones.
+fn build_store(directory: &Path, mut downloads: mpsc::Receiver<(String, Bytes)>) -> anyhow::Result<Vec<String>> {
+    let (mut builder, mut damaged) = (Builder::create(directory)?.upgraded()?, Vec::new());
+    while let Some((key, segment)) = downloads.blocking_recv() {
+        let intact = matches_digest_in_key(&key, &segment);
+        // Tombstones have no checksum of their own, so ignore those in a damaged segment.
+        for (id, record) in segments::unpack(&segment).filter(|(_, record)| intact || record.is_some()) {
+            builder.add(id, record)?;
+        }
+        damaged.extend((!intact).then_some(key));
+    }
+    builder.finish().map(|()| damaged)
 }

@@ -9,9 +9,8 @@ use portcullis_domain::id::{ClusterId, Digest, NodeId};
 use super::inventory::SUSPECT_FILE;
 use super::{BackupRecord, Store};
 use crate::backup::personal::private_temp_dir_in;
-use crate::backup::{
-    Backup, create_private_dir, offline_settings, open_history, read_owner, restore, snapshot_offline,
-};
+use crate::backup::restore::RestoreTarget;
+use crate::backup::{Backup, create_private_dir, offline_settings, open_history, read_owner, snapshot_offline};
 
 impl Store {
     /// Returns the newest backup of the node that owns `data_dir`, falling back to the newest of its cluster.
@@ -42,15 +41,19 @@ impl Store {
         scratch: &Path,
     ) -> anyhow::Result<Backup> {
         let work = private_temp_dir_in(scratch)?;
-        let (backup_dir, data_dir) = (work.path().join("backup"), work.path().join("data"));
-        let damage = self.download(record, &backup_dir, false).await?;
+        let data_dir = work.path().join("data");
         let (cluster, node) = (ClusterId(rand::random()), NodeId(record.node));
-        let mut restored = restore(&backup_dir, &data_dir, cluster, node, "127.0.0.1:0")?;
-        restored.damage.extend(damage);
+        let target = RestoreTarget {
+            data_dir: &data_dir,
+            cluster,
+            node,
+            address: "127.0.0.1:0",
+        };
+        let mut restored = self.restore_to(record, work.path(), &target, true).await?;
         Box::pin(snapshot_offline(offline_settings(&data_dir, cluster, node))).await?;
         if with_readings {
             restored.readings = self
-                .download_readings(record, &open_history(&backup_dir)?, |_| Ok(()))
+                .download_readings(record, &open_history(&data_dir)?.into(), |_| Ok(()))
                 .await?;
             // Ignore readings that the backup already reported as missing on all nodes.
             let reported: BTreeSet<&String> = record.missing.iter().map(|(_, digest)| digest).collect();
