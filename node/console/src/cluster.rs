@@ -8,7 +8,7 @@ use portcullis_proto::v1::actor_key::Key;
 
 use crate::api_client::ApiClient;
 use crate::form::Fields;
-use crate::formatting::{format_duration, hex};
+use crate::formatting::{format_duration, hex, index_progress};
 use crate::frame::{Frame, View, refusal_page};
 use crate::language::say;
 
@@ -124,6 +124,15 @@ fn render_nodes(frame: &Frame) -> Markup {
                 html! {
                     (say!("log-entries", count = node.log_size))
                     @if node.log_size < max_log_size { " " span.m { (say!("entries-behind", count = max_log_size - node.log_size)) } }
+                }
+            }),
+        ),
+        (
+            say!("indexes"),
+            Box::new(|node| {
+                html! {
+                    @if !node.building_indexes.is_empty() { b.soon { (index_progress(&node.building_indexes)) } }
+                    @else if node.up { (say!("indexes-built")) }
                 }
             }),
         ),

@@ -361,6 +361,15 @@ pub(crate) fn summarize_finds<'a>(finds: impl ExactSizeIterator<Item = (&'a str,
     Vec::from_iter(descriptions.chain(more)).join("; ")
 }
 
+/// Lists indexes with their progress, such as "search and reports 40 %".
+pub(crate) fn index_progress(indexes: &[pb::IndexProgress]) -> String {
+    let describe = |progress: &pb::IndexProgress| {
+        let percent = progress.indexed.saturating_mul(100) / progress.log_size.max(1);
+        say!("index-progress", index = &progress.index, percent = percent)
+    };
+    Vec::from_iter(indexes.iter().map(describe)).join(", ")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

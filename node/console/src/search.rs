@@ -53,7 +53,7 @@ async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(String, Str
 
 async fn run_search(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result<Markup, FormError> {
     let plan = SearchPlan::from_form(draft)?;
-    let (mut groups, mut invalid_text_error) = (Vec::new(), None);
+    let (mut groups, mut invalid_text_error, mut is_incomplete) = (Vec::new(), None, false);
     if frame.may_call("SearchService/SearchInspections") {
         if let Some(number) = plan.inspection {
             groups.extend(find_by_case_number(api, number).await?);
@@ -69,8 +69,15 @@ async fn run_search(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result
                 }
             }
             let mut client = SearchServiceClient::new(api.clone());
-            match client.search_inspections(request.clone()).await {
-                Ok(page) => groups.extend(result_group(draft, *scope, &plan.text, page.get_ref())),
+            let request = pb::SearchInspectionsRequest {
+                allow_incomplete: true,
+                ..request.clone()
+            };
+            match client.search_inspections(request).await {
+                Ok(page) => {
+                    is_incomplete |= page.get_ref().incomplete.is_some();
+                    groups.extend(result_group(draft, *scope, &plan.text, page.get_ref()));
+                }
                 // The node refused the text as goods, a find or an officer, but it may still be a trader's name.
                 Err(status)
                     if status.code() == Code::InvalidArgument
@@ -85,7 +92,7 @@ async fn run_search(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result
             }
         }
     }
-    if plan.may_be_bill_or_vessel(draft) && frame.status.cluster_version >= 4 {
+    if !is_incomplete && plan.may_be_bill_or_vessel(draft) && frame.status.cluster_version >= 4 {
         let group = bill_and_vessel_links(api, frame, &plan.text).await;
         groups.extend(group.unwrap_or_else(|status| Some(FormError::Node(status).render())));
     }
@@ -99,7 +106,9 @@ async fn run_search(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result
     }
     let may_hold = plan.is_container_number() && frame.may_call("TargetingService/PlaceHold");
     Ok(html! {
-        @if groups.is_empty() {
+        @if is_incomplete {
+            div.banner #incomplete role="alert" { b { (say!("lookup-incomplete")) } }
+        } @else if groups.is_empty() {
             p.gist { (say!("lookup-nothing")) }
             p.m { (say!("lookup-hint")) @if !frame.may_call(traders::SEARCH_METHOD) { " " (say!("lookup-no-traders")) } }
         }

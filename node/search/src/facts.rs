@@ -13,7 +13,7 @@ use crate::error::Error;
 /// Stores the log entry `leaf` for reporting if it is a shadow comparison or an administrative event.
 pub(crate) fn store_event(db: &Connection, entry: EntryNo, leaf: &Leaf) -> Result<(), Error> {
     if let Event::ShadowCompared { policy, comparisons } = &leaf.event {
-        let mut insert = db.prepare("REPLACE INTO shadow (policy, no, record) VALUES (?, ?, ?)")?;
+        let mut insert = db.prepare_cached("REPLACE INTO shadow (policy, no, record) VALUES (?, ?, ?)")?;
         for (no, tier) in comparisons
             .iter()
             .filter_map(|comparison| Some((comparison.inspection, comparison.candidate?)))
@@ -31,7 +31,7 @@ pub(crate) fn store_event(db: &Connection, entry: EntryNo, leaf: &Leaf) -> Resul
 
 /// Writes the fact row of each inspection, or deletes it if the facts are `None`, as they are for an exercise.
 pub(crate) fn store(db: &Connection, rows: impl Iterator<Item = (InspectionNo, Option<Facts>)>) -> Result<(), Error> {
-    let mut replace = db.prepare("REPLACE INTO fact (no, active_ms, record) VALUES (?, ?, ?)")?;
+    let mut replace = db.prepare_cached("REPLACE INTO fact (no, active_ms, record) VALUES (?, ?, ?)")?;
     for (no, facts) in rows {
         match facts {
             Some(facts) => replace.execute((
@@ -56,17 +56,25 @@ fn checksum(bytes: &[u8]) -> [u8; 8] {
 }
 
 fn encode(value: &impl Canonical) -> Vec<u8> {
-    let mut bytes = codec::to_bytes(value);
+    with_checksum(codec::to_bytes(value))
+}
+
+pub(crate) fn with_checksum(mut bytes: Vec<u8>) -> Vec<u8> {
     bytes.extend(checksum(&bytes));
     bytes
 }
 
 pub(crate) fn decode<T: Canonical>(bytes: &[u8]) -> Result<T, Error> {
+    codec::from_bytes(verified(bytes)?).map_err(|error| Error::Damaged(error.to_string()))
+}
+
+/// Verifies and removes a row's checksum.
+pub(crate) fn verified(bytes: &[u8]) -> Result<&[u8], Error> {
     let (content, _) = bytes
         .split_last_chunk()
         .filter(|(content, sum)| checksum(content) == **sum)
         .ok_or_else(|| Error::Damaged("a row has a wrong checksum".to_owned()))?;
-    codec::from_bytes(content).map_err(|error| Error::Damaged(error.to_string()))
+    Ok(content)
 }
 
 pub(crate) fn saturating_i64(number: u64) -> i64 {

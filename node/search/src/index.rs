@@ -14,8 +14,10 @@ use crate::write::{self, Cursor};
 
 /// Raise this when the schema, the terms, the encoding of an inspection or its fact row changes. An index of another format is
 /// rebuilt.
-const FORMAT: i32 = 11;
+const FORMAT: i32 = 12;
 const FILE: &str = "inspections.sqlite";
+/// An inspection has a little over 2 kB, so pages of 4 kB would stay half empty.
+const PAGE_BYTES: u32 = 8192;
 /// This SQLite VFS keeps the WAL index on the heap. A memory-mapped index would crash the node when the disk is full or
 /// failing.
 const VFS: &str = "unix-excl";
@@ -24,6 +26,9 @@ const VFS: &str = "unix-excl";
 /// In `terms`, search prefixes of 3 to 5 characters match most rows, so they have their own posting lists. For a longer
 /// prefix, FTS5 merges the lists of all matching terms in memory on each query. `fact`, `event` and `shadow` are the
 /// reporting tables.
+///
+/// Only recent inspections change, so ordinary merges soon drop their old terms. With `deletemerge`, FTS5 would merge
+/// again after nearly every batch.
 const SCHEMA: &str = "
     CREATE TABLE cursor (id INTEGER PRIMARY KEY, entry INTEGER NOT NULL, digest BLOB NOT NULL);
     CREATE TABLE inspection (
@@ -37,7 +42,8 @@ const SCHEMA: &str = "
     CREATE TABLE shadow (policy BLOB, no INTEGER, record BLOB NOT NULL, PRIMARY KEY (policy, no)) WITHOUT ROWID;
     CREATE VIRTUAL TABLE terms USING fts5 (
         goods, codes, content = '', contentless_delete = 1, prefix = '3 4 5', tokenize = 'unicode61 remove_diacritics 2'
-    );";
+    );
+    INSERT INTO terms (terms, rank) VALUES ('deletemerge', 0);";
 
 /// The search index in a directory.
 #[derive(Debug)]
@@ -167,7 +173,8 @@ impl Index {
         }
         let db = self.connect(OpenFlags::SQLITE_OPEN_CREATE)?;
         db.execute_batch(&format!(
-            "PRAGMA synchronous = NORMAL; PRAGMA journal_mode = WAL; BEGIN; {SCHEMA} PRAGMA user_version = {FORMAT}; COMMIT;"
+            "PRAGMA page_size = {PAGE_BYTES}; PRAGMA synchronous = NORMAL; PRAGMA journal_mode = WAL;
+             BEGIN; {SCHEMA} PRAGMA user_version = {FORMAT}; COMMIT;"
         ))?;
         Ok(db)
     }

@@ -1,13 +1,10 @@
 //! Serialises an inspection for storage in its row.
 
 use portcullis_domain::codec::{self, Canonical, CodecError, Reader};
-use portcullis_domain::id::Digest;
 use portcullis_domain::inspection::Inspection;
 
 use crate::error::Error;
-
-/// SQLite has no checksums of its own, so a record ends with the first bytes of its SHA-256.
-const CHECKSUM_BYTES: usize = 4;
+use crate::facts::{verified, with_checksum};
 
 pub(crate) fn encode(case: &Inspection) -> Vec<u8> {
     let mut bytes = codec::to_bytes(case);
@@ -27,17 +24,11 @@ pub(crate) fn encode(case: &Inspection) -> Vec<u8> {
     if case.visit.lane_work != Default::default() {
         case.visit.lane_work.put(&mut bytes);
     }
-    let digest = Digest::of(&bytes);
-    bytes.extend(&digest.0[..CHECKSUM_BYTES]);
-    bytes
+    with_checksum(bytes)
 }
 
 pub(crate) fn decode(bytes: &[u8]) -> Result<Inspection, Error> {
-    let (content, _) = bytes
-        .split_last_chunk::<CHECKSUM_BYTES>()
-        .filter(|(content, checksum)| Digest::of(content).0.starts_with(*checksum))
-        .ok_or_else(|| Error::Damaged("a row has a wrong checksum".to_owned()))?;
-    decode_fields(&mut Reader::new(content)).map_err(|error| Error::Damaged(error.to_string()))
+    decode_fields(&mut Reader::new(verified(bytes)?)).map_err(|error| Error::Damaged(error.to_string()))
 }
 
 fn decode_fields(reader: &mut Reader<'_>) -> Result<Inspection, CodecError> {

@@ -16,7 +16,7 @@ use crate::{facts, record};
 /// The resolution of the table `hour`.
 pub(crate) const HOUR_MS: i64 = 3_600_000;
 /// Changed rows are flushed once they exceed this size in memory.
-const FLUSH_THRESHOLD_BYTES: usize = 8 << 20;
+const FLUSH_THRESHOLD_BYTES: usize = 16 << 20;
 
 /// The index's position in the decision log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -56,7 +56,7 @@ pub(crate) fn append(db: &mut Connection, entries: &[(u64, impl AsRef<[u8]>)]) -
     }
     pending.flush(&transaction)?;
     transaction
-        .prepare("REPLACE INTO cursor (id, entry, digest) VALUES (0, ?, ?)")?
+        .prepare_cached("REPLACE INTO cursor (id, entry, digest) VALUES (0, ?, ?)")?
         .execute((last.cast_signed(), Digest::of(last_bytes.as_ref()).0))?;
     Ok(transaction.commit()?)
 }
@@ -109,9 +109,10 @@ impl WriteBuffer {
 
     fn flush(self, db: &Connection) -> Result<(), Error> {
         let mut replace_inspection =
-            db.prepare("REPLACE INTO inspection (no, announced_ms, concluded, record) VALUES (?, ?, ?, ?)")?;
-        let mut upsert_hour =
-            db.prepare("INSERT INTO hour (hour, first, last) VALUES (?1, ?2, ?2) ON CONFLICT DO UPDATE SET last = ?2")?;
+            db.prepare_cached("REPLACE INTO inspection (no, announced_ms, concluded, record) VALUES (?, ?, ?, ?)")?;
+        let mut upsert_hour = db.prepare_cached(
+            "INSERT INTO hour (hour, first, last) VALUES (?1, ?2, ?2) ON CONFLICT DO UPDATE SET last = ?2",
+        )?;
         for (no, (TrackedInspection { case, .. }, indexed_terms)) in &self.rows {
             let (no, announced) = (
                 no.0.cast_signed(),
@@ -123,8 +124,8 @@ impl WriteBuffer {
             }
         }
         facts::store(db, self.rows.iter().map(|(no, (tracked, _))| (*no, tracked.facts())))?;
-        let mut delete = db.prepare("DELETE FROM terms WHERE rowid = ?")?;
-        let mut insert = db.prepare("INSERT INTO terms (rowid, goods, codes) VALUES (?, ?, ?)")?;
+        let mut delete = db.prepare_cached("DELETE FROM terms WHERE rowid = ?")?;
+        let mut insert = db.prepare_cached("INSERT INTO terms (rowid, goods, codes) VALUES (?, ?, ?)")?;
         for (no, (TrackedInspection { case, .. }, indexed_terms)) in &self.rows {
             let terms = Terms::from_inspection(case);
             match indexed_terms {

@@ -3,6 +3,7 @@
 
 mod clocks;
 mod health;
+mod indexes;
 pub(crate) mod rules;
 pub(crate) mod standby;
 
@@ -20,6 +21,7 @@ use portcullis_identity::Identity;
 use portcullis_proto::internal::v1 as pb;
 use portcullis_proto::internal::v1::heartbeat_service_client::HeartbeatServiceClient;
 use portcullis_proto::internal::v1::heartbeat_service_server::HeartbeatService;
+use portcullis_proto::v1::IndexProgress;
 use portcullis_wire::heartbeat::{
     Heartbeat, HeartbeatResponse, LogPoint, NodeLoad, decode_heartbeat, decode_heartbeat_response, encode_heartbeat,
     encode_heartbeat_response,
@@ -51,6 +53,7 @@ pub struct ReceivedHeartbeat {
     pub heartbeat: Heartbeat,
     /// The node sends heartbeats, but is unreachable and its log is not advancing.
     send_only: bool,
+    building_indexes: Vec<IndexProgress>,
 }
 
 /// Peer state, collected from incoming heartbeats and from responses to outgoing ones.
@@ -95,6 +98,7 @@ struct Inner {
     guarded_clock: GuardedClock,
     clock_status: watch::Sender<ClockStatus>,
     started: Instant,
+    log_size_at_start: u64,
     memory_usage: fn() -> u64,
     disk_space: watch::Receiver<DiskSpace>,
     consensus: Consensus,
@@ -172,6 +176,7 @@ impl Heartbeats {
                 guarded_clock: source.stamps,
                 clock_status: watch::channel(ClockStatus::Unknown).0,
                 started: Instant::now(),
+                log_size_at_start: consensus.view().log_size,
                 memory_usage: source.memory,
                 disk_space: source.space,
                 consensus,
@@ -245,7 +250,7 @@ impl Heartbeats {
         };
         let successors = live_voters.into_iter().map(|(node, last_heartbeat_at)| Successor {
             may_lead: self.may_lead(node),
-            in_service: !view.ledger.is_excluded_from_placement(node) && !self.has_impaired_personal_store(node),
+            in_service: !view.ledger.is_excluded_from_placement(node) && self.can_screen(node),
             last_heartbeat_at,
             node,
         });
@@ -384,6 +389,7 @@ impl Heartbeats {
                 _ = ticks.tick() => {}
             }
             let mut request = Request::new(encode_heartbeat(&self.local_heartbeat()));
+            request.get_mut().building_indexes = self.building_indexes(self.inner.node);
             let rpc_timeout = self.inner.timing.beat.max(Duration::from_millis(100)) * 2;
             request.set_timeout(rpc_timeout);
             let sent_at = Instant::now();
@@ -486,7 +492,9 @@ impl Heartbeats {
 impl HeartbeatService for Heartbeats {
     async fn beat(&self, request: Request<pb::BeatRequest>) -> Result<Response<pb::BeatResponse>, Status> {
         let caller = Caller::from_request(&request);
-        let heartbeat = decode_heartbeat(request.into_inner());
+        let mut request = request.into_inner();
+        let building_indexes = std::mem::take(&mut request.building_indexes);
+        let heartbeat = decode_heartbeat(request);
         let heartbeat = heartbeat.map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
         caller.require_node(heartbeat.node)?;
         if self.inner.promotion.supersedes(heartbeat.cluster) {
@@ -543,6 +551,7 @@ impl HeartbeatService for Heartbeats {
                 at: Instant::now(),
                 heartbeat,
                 send_only,
+                building_indexes,
             },
         );
         if let Some(host) = self.inner.host.load_full().filter(|_| !send_only) {

@@ -14,6 +14,8 @@ use crate::tasks;
 
 const RETRY_BACKOFF: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(10));
 const MAX_BATCH_ENTRIES: usize = 2048;
+/// A batch ends once it has this many bytes.
+const MAX_BATCH_BYTES: usize = 16 << 20;
 /// While the log is busy, an in-memory projection wakes at this interval instead of on every commit.
 const BUSY_PAUSE: Duration = Duration::from_millis(25);
 /// The interval over which the log's growth is measured to decide whether the log is busy.
@@ -24,6 +26,14 @@ pub(crate) type Batch = Vec<(u64, Bytes)>;
 
 /// Derives state from batches of log entries. A persistent consumer stores its own cursor.
 pub(crate) trait Consumer: Send {
+    /// The size of a batch while the consumer is behind the log.
+    const BATCH_ENTRIES: usize = MAX_BATCH_ENTRIES;
+
+    /// Returns the maximum size of the next batch.
+    fn batch_entries(&self) -> usize {
+        Self::BATCH_ENTRIES
+    }
+
     /// Returns the entry to resume from, or 0 to rebuild. Called at startup and after each error. `next` is the entry
     /// after the last successful batch.
     fn resume(&mut self, next: u64) -> impl Future<Output = anyhow::Result<u64>> + Send {
@@ -103,17 +113,36 @@ pub(crate) async fn run_projection(
 
 /// Runs a consumer, starting at entry `from`, until `stop` is cancelled.
 pub(crate) async fn run_consumer(consumer: impl Consumer, consensus: &Consensus, from: u64, stop: &CancellationToken) {
-    let read = |next: u64| async move {
+    let read = |next: u64, max: usize| async move {
         if consensus.watch_log_size().wait_for(|size| *size > next).await.is_err() {
             return Err(ReadError::Stopped);
         }
-        consensus.entries(next, MAX_BATCH_ENTRIES).await
+        read_batch(|from, max| consensus.entries(from, max), next, max).await
     };
     stop.run_until_cancelled(feed(consumer, read, from)).await;
 }
 
-/// Feeds `consumer` until `read` returns `ReadError::Stopped`. `read(n)` waits for a batch that starts at entry `n`.
-async fn feed<F>(mut consumer: impl Consumer, mut read: impl FnMut(u64) -> F, mut next: u64)
+/// Collects up to `max` entries from `from` onwards. A single read of the log's files returns one page at most.
+async fn read_batch<F>(read: impl Fn(u64, usize) -> F, from: u64, max: usize) -> Result<Batch, ReadError>
+where
+    F: Future<Output = Result<Batch, ReadError>>,
+{
+    let (mut batch, mut bytes) = (Batch::new(), 0);
+    while batch.len() < max && bytes < MAX_BATCH_BYTES {
+        let entries = match read(from + batch.len() as u64, max - batch.len()).await {
+            Ok(entries) if !entries.is_empty() => entries,
+            Err(error) if batch.is_empty() => return Err(error),
+            // The next batch reports a lasting error.
+            _ => break,
+        };
+        bytes += entries.iter().map(|(_, leaf)| leaf.len()).sum::<usize>();
+        batch.extend(entries);
+    }
+    Ok(batch)
+}
+
+/// Feeds `consumer` until `read` returns `ReadError::Stopped`. `read(n, max)` waits for a batch that starts at entry `n`.
+async fn feed<F>(mut consumer: impl Consumer, mut read: impl FnMut(u64, usize) -> F, mut next: u64)
 where
     F: Future<Output = Result<Batch, ReadError>>,
 {
@@ -124,9 +153,10 @@ where
             next = consumer.resume(next).await?;
             loop {
                 tasks::set_cursor(next);
+                let max = consumer.batch_entries();
                 let batch = tokio::select! {
                     biased;
-                    batch = read(next) => batch?,
+                    batch = read(next, max) => batch?,
                     () = consumer.state_lost() => anyhow::bail!("its stored state is missing or damaged"),
                 };
                 let end = next + batch.len() as u64;
@@ -190,7 +220,7 @@ mod tests {
             (Tasks::default(), CancellationToken::new(), mpsc::unbounded_channel());
         // Every other read fails; the log ends at 12.
         let reads = Arc::new(AtomicU32::new(0));
-        let read_batch = move |next: u64| {
+        let read_batch = move |next: u64, _| {
             std::future::ready(match reads.fetch_add(1, Ordering::Relaxed) % 2 {
                 _ if next == 12 => Err(ReadError::Stopped),
                 0 => Err(ReadError::NoQuorum {
@@ -213,6 +243,29 @@ mod tests {
         assert_eq!(entries, [2, 3, 4, 5, 6, 8, 9, 10, 11]);
         let record = tasks.stats()["counts"];
         assert_eq!((record.cursor, record.panics, record.errors), (Some(12), 1, 4));
+    }
+
+    #[tokio::test]
+    async fn a_batch_spans_pages_up_to_its_limits_or_an_unreadable_page() {
+        let count = async |from, max, leaf_bytes| {
+            let leaf = Bytes::from(vec![0; leaf_bytes]);
+            let read_page = |from: u64, max: usize| {
+                let page = (from..from + 10).take(max).map(|entry| (entry, leaf.clone()));
+                std::future::ready((from < 100).then(|| page.collect()).ok_or(ReadError::Stopped))
+            };
+            let batch = read_batch(read_page, from, max).await.ok()?;
+            assert!(
+                batch
+                    .iter()
+                    .zip(from..)
+                    .all(|((entry, _), expected)| *entry == expected)
+            );
+            Some(batch.len())
+        };
+        assert_eq!(count(0, 35, 1).await, Some(35));
+        assert_eq!(count(0, 35, MAX_BATCH_BYTES / 16).await, Some(20));
+        assert_eq!(count(80, 35, 1).await, Some(20));
+        assert_eq!(count(100, 35, 1).await, None);
     }
 
     /// Stores only its cursor, and fails while `broken`.
@@ -243,7 +296,8 @@ mod tests {
         );
         persistent.cursor.store(5, Ordering::Relaxed);
         persistent.broken.store(true, Ordering::Relaxed);
-        let read = |next: u64| std::future::ready((next < 9).then(|| vec![(next, leaf())]).ok_or(ReadError::Stopped));
+        let read =
+            |next: u64, _| std::future::ready((next < 9).then(|| vec![(next, leaf())]).ok_or(ReadError::Stopped));
         supervise!(tasks, "rows", stop, [persistent], async move {
             stop.run_until_cancelled(feed(persistent, read, 0)).await;
         });

@@ -1,5 +1,5 @@
-//! Maintains this node's search index from the decision log, and runs queries on it. Screening decisions never wait for
-//! the index.
+//! Maintains this node's search index from the decision log, and runs queries on it. The gate and the officers'
+//! queue do not need the index.
 
 use std::any::Any;
 use std::path::Path;
@@ -12,7 +12,7 @@ use portcullis_domain::store_fault::{StoreCondition, StoreKind};
 use portcullis_reports::source::{self, Source};
 use portcullis_search::{Cursor, Error, Index, Reader};
 use tokio::sync::{Notify, Semaphore, watch};
-use tokio::time::{Instant, timeout};
+use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use crate::projection::{self, Batch, Consumer};
@@ -29,11 +29,9 @@ const MAX_REPORTS: usize = 2;
 const WAIT_TIMEOUT: Duration = Duration::from_secs(2);
 /// The pause between batches, so that several updates of an inspection are written together. Skipped while a query is
 /// waiting.
-const BATCH_PAUSE: Duration = Duration::from_secs(1);
-/// While the log is busy, the pause is this multiple of the batch's duration, up to [`MAX_BATCH_PAUSE`], to give
-/// commits priority.
-const BUSY_PAUSE_FACTOR: u32 = 100;
-const MAX_BATCH_PAUSE: Duration = Duration::from_secs(5);
+const BATCH_PAUSE: Duration = Duration::from_secs(5);
+/// The size of a batch while the log is busy and no query is waiting, to give commits priority.
+const BUSY_BATCH_ENTRIES: usize = 256;
 /// If the index lags by more than this many entries and the log is not busy, it catches up without pausing.
 const SKIP_PAUSE_LAG: u64 = 1024;
 
@@ -42,7 +40,7 @@ const SKIP_PAUSE_LAG: u64 = 1024;
 pub(crate) enum QueryError {
     /// The index is lagging or being rebuilt.
     #[error(
-        "the search index of this node is catching up with the decision log ({indexed} of {size} entries); retry, or use another node"
+        "the search index of this node is incomplete: it is catching up with the decision log ({indexed} of {size} entries); retry, or use another node"
     )]
     Behind { indexed: u64, size: u64 },
     /// All readers are busy.
@@ -99,6 +97,7 @@ impl SearchIndex {
             shared: self.0,
             load: LogLoad::new(*consensus.watch_log_size().borrow()),
             consensus: consensus.clone(),
+            log_is_busy: false,
         };
         projection::run_consumer(indexer, &consensus, 0, &stop).await;
     }
@@ -113,6 +112,19 @@ impl SearchIndex {
         }
     }
 
+    /// Waits briefly until the index holds `size` entries, and returns how many it holds.
+    pub(crate) async fn wait_for(&self, size: u64) -> u64 {
+        self.0
+            .awaited_log_size
+            .send_modify(|wanted| *wanted = size.max(*wanted));
+        let mut indexed = self.0.indexed.subscribe();
+        // A rebuild would not finish in time.
+        if size.saturating_sub(*indexed.borrow()) <= Indexer::BATCH_ENTRIES as u64 {
+            let _ = timeout(WAIT_TIMEOUT, indexed.wait_for(|indexed| *indexed >= size)).await;
+        }
+        *indexed.borrow()
+    }
+
     /// Runs `query` on a blocking thread, once the index holds at least the first `size` log entries.
     pub(crate) async fn read<T: Send + 'static>(
         &self,
@@ -121,15 +133,8 @@ impl SearchIndex {
     ) -> Result<T, QueryError> {
         let shared = &self.0;
         let size = size.max(1);
-        shared
-            .awaited_log_size
-            .send_modify(|wanted| *wanted = size.max(*wanted));
-        let mut indexed = shared.indexed.subscribe();
-        let caught_up = timeout(WAIT_TIMEOUT, indexed.wait_for(|indexed| *indexed >= size))
-            .await
-            .is_ok();
-        if !caught_up {
-            let indexed = *indexed.borrow();
+        let indexed = self.wait_for(size).await;
+        if indexed < size {
             return Err(QueryError::Behind { indexed, size });
         }
         let Ok(Ok(permit)) = timeout(WAIT_TIMEOUT, Arc::clone(&shared.readers).acquire_owned()).await else {
@@ -187,9 +192,17 @@ struct Indexer {
     shared: Arc<Shared>,
     consensus: Consensus,
     load: LogLoad,
+    log_is_busy: bool,
 }
 
 impl Indexer {
+    /// Updates `log_is_busy`, and returns the log's size.
+    fn sample_load(&mut self) -> u64 {
+        let size = *self.consensus.watch_log_size().borrow();
+        self.log_is_busy = self.load.check_busy(size);
+        size
+    }
+
     /// False if the index was made from another log, as after a restore into an old data directory.
     async fn matches_log(&self, cursor: Cursor) -> anyhow::Result<bool> {
         if self.consensus.view().log_size <= cursor.entry {
@@ -204,6 +217,18 @@ impl Indexer {
 }
 
 impl Consumer for Indexer {
+    /// A batch writes each of its inspections once, however many entries concern it.
+    const BATCH_ENTRIES: usize = 65_536;
+
+    fn batch_entries(&self) -> usize {
+        let query_is_waiting = *self.shared.awaited_log_size.borrow() > *self.shared.indexed.borrow();
+        if self.log_is_busy && !query_is_waiting {
+            BUSY_BATCH_ENTRIES
+        } else {
+            Self::BATCH_ENTRIES
+        }
+    }
+
     async fn resume(&mut self, _: u64) -> anyhow::Result<u64> {
         let opened = run_blocking(&self.shared, Index::open).await;
         let mut cursor = opened.inspect_err(|error| self.shared.report_fault(error))?;
@@ -223,29 +248,24 @@ impl Consumer for Indexer {
         let Some(next) = batch.last().map(|(entry, _)| entry + 1) else {
             return Ok(());
         };
-        let started = Instant::now();
         let appended = run_blocking(&self.shared, move |index| index.append(&batch)).await;
         appended.inspect_err(|error| self.shared.report_fault(error))?;
         self.shared.indexed.send_replace(next);
         // Publish the cursor now, so that the pause does not count as lag.
         tasks::set_cursor(next);
-        let size = *self.consensus.watch_log_size().borrow();
+        let size = self.sample_load();
         if size <= next + SKIP_PAUSE_LAG {
             self.shared.health.set(StoreKind::Search, StoreCondition::Damaged, None);
+        } else if !self.log_is_busy {
+            return Ok(());
         }
-        let pause = match self.load.check_busy(size) {
-            true => (started.elapsed() * BUSY_PAUSE_FACTOR).clamp(BATCH_PAUSE, MAX_BATCH_PAUSE),
-            false if size > next + SKIP_PAUSE_LAG => return Ok(()),
-            false => BATCH_PAUSE,
-        };
-        let _ = timeout(
-            pause,
-            self.shared
-                .awaited_log_size
-                .subscribe()
-                .wait_for(|wanted| *wanted > next),
-        )
-        .await;
+        let mut awaited = self.shared.awaited_log_size.subscribe();
+        tokio::select! {
+            biased;
+            () = self.state_lost() => anyhow::bail!("the search index is missing or damaged"),
+            _ = timeout(BATCH_PAUSE, awaited.wait_for(|wanted| *wanted > next)) => {}
+        }
+        self.sample_load();
         Ok(())
     }
 

@@ -7,6 +7,7 @@ use serde_json::json;
 
 use super::json::to_json;
 use super::request::{may_call, require_version, require_visit_support};
+use super::status::describe_index_progress;
 use super::time_bound::{TimeBound, resolve};
 use super::words;
 use crate::client::Cluster;
@@ -167,7 +168,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: SearchArgs
     if args.threat.is_some() || args.officer.is_some() {
         require_version(cluster, 5, "--threat and --officer").await?;
     }
-    let request = v1::SearchInspectionsRequest {
+    let mut request = v1::SearchInspectionsRequest {
         container: args.container_option.unwrap_or_default(),
         goods: args.goods.unwrap_or_default(),
         hs_codes: args.hs,
@@ -188,9 +189,18 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: SearchArgs
         outcomes: args.outcome.into_iter().map(|outcome| outcome as i32).collect(),
         ..Default::default()
     };
-    let (response, has_more) = match args.text.join(" ").trim() {
-        "" => fetch_pages(cluster, request, limit).await?,
-        text => Box::pin(search_free_text(cluster, &request, text, limit)).await?,
+    let (response, has_more) = loop {
+        let found = match args.text.join(" ").trim() {
+            "" => fetch_pages(cluster, request.clone(), limit).await,
+            text => Box::pin(search_free_text(cluster, &request, text, limit)).await,
+        };
+        match found {
+            // No node had a complete index in time.
+            Err(failure) if failure.reason.as_deref() == Some("INDEX_NOT_READY") && !request.allow_incomplete => {
+                request.allow_incomplete = true;
+            }
+            found => break found?,
+        }
     };
     output.print_document(
         || {
@@ -209,6 +219,13 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: SearchArgs
             response.results.len()
         ));
     }
+    if let Some(progress) = &response.incomplete {
+        print_stderr(format!(
+            "These results are incomplete: the search index is still being built ({}).",
+            describe_index_progress(progress)
+        ));
+        return Ok(Exit::Degraded);
+    }
     Ok(Exit::Ok)
 }
 
@@ -226,6 +243,7 @@ async fn fetch_pages(
         let page = cluster.call(&request).await?;
         merged.results.extend(page.results);
         merged.read_point = merged.read_point.or(page.read_point);
+        merged.incomplete = merged.incomplete.or(page.incomplete);
         request.page_token = page.next_page_token;
         if request.page_token.is_empty() || merged.results.len() >= limit {
             break;
@@ -300,6 +318,7 @@ async fn search_free_text(
             matched_options.push(format!("--{name}"));
         }
         (merged.read_point, has_more) = (merged.read_point.or(page.read_point), has_more || page_has_more);
+        merged.incomplete = merged.incomplete.or(page.incomplete);
         merged.results.extend(page.results);
     }
     let too_short = text.chars().filter(|c| c.is_alphanumeric()).count() < 3;

@@ -357,6 +357,7 @@ fn render_status(status: &v1::GetStatusResponse, data: &DataStatus, all_placemen
         ),
         ("readings", data.readings.clone()),
         ("personal", data.personal.clone()),
+        ("indexing", describe_building_indexes(&status.nodes)),
         ("standby lag", standby::describe_lag(&status.nodes)),
         (
             "port time",
@@ -410,6 +411,26 @@ fn render_status(status: &v1::GetStatusResponse, data: &DataStatus, all_placemen
         render_placements(&status.placements, all_placements, layout)
     });
     format!("{facts}\n\n{nodes}\n{actors}")
+}
+
+/// Formats progress as "40 % of 800 entries".
+pub(super) fn describe_index_progress(progress: &v1::IndexProgress) -> String {
+    let percent = progress.indexed.saturating_mul(100) / progress.log_size.max(1);
+    format!("{percent} % of {} entries", progress.log_size)
+}
+
+fn describe_building_indexes(nodes: &[v1::Node]) -> String {
+    let indexes = nodes.iter().flat_map(|node| {
+        node.building_indexes.iter().map(|progress| {
+            format!(
+                "{} index of node-{}: {}",
+                progress.index,
+                node.id,
+                describe_index_progress(progress)
+            )
+        })
+    });
+    Vec::from_iter(indexes).join("; ")
 }
 
 /// Returns the label for a node's `STATE` column.

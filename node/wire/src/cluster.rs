@@ -64,7 +64,7 @@ pub fn encode_node_load(load: &NodeLoad) -> pb::NodeLoad {
 }
 
 /// Encodes a node from its ledger record and its last heartbeat, if any. The caller fills in the role, voter status,
-/// heartbeat age, clock fields, and the `drained` and `leaving` flags.
+/// heartbeat age, clock fields, index progress, and the `drained` and `leaving` flags.
 pub fn encode_node(node: NodeId, record: &NodeRecord, heartbeat: Option<&Heartbeat>) -> pb::Node {
     // Ignore a heartbeat from a different boot of the node.
     let heartbeat = heartbeat.filter(|heartbeat| heartbeat.boot == record.boot);
@@ -99,6 +99,7 @@ pub fn encode_node(node: NodeId, record: &NodeRecord, heartbeat: Option<&Heartbe
         certificate_expires_ms: health.certificate_expires_ms,
         failing_tasks: health.failing_tasks.clone(),
         store_faults: encode_store_faults(node, &health.store_faults),
+        building_indexes: Vec::new(),
     }
 }
 

@@ -183,7 +183,7 @@ pub fn decode_heartbeat(heartbeat: pb::BeatRequest) -> Result<Heartbeat, Invalid
     })
 }
 
-/// Encodes a heartbeat.
+/// Encodes a heartbeat. The caller fills in the index progress.
 pub fn encode_heartbeat(heartbeat: &Heartbeat) -> pb::BeatRequest {
     let NodeLoad {
         actors,
@@ -225,6 +225,7 @@ pub fn encode_heartbeat(heartbeat: &Heartbeat) -> pb::BeatRequest {
         archive_fails: heartbeat.health.archive_fails,
         failing_tasks: heartbeat.health.failing_tasks.clone(),
         store_faults: encode_store_faults(heartbeat.node, &heartbeat.health.store_faults),
+        building_indexes: Vec::new(),
         log_lag_ms: heartbeat.health.lag.log_ms,
         personal_lag_ms: heartbeat.health.lag.personal_ms,
         readings_lag_ms: heartbeat.health.lag.readings_ms,

@@ -20,6 +20,11 @@ use crate::index::state_store::{
 const SCAN_BATCH_SIZE: usize = 256;
 
 impl Consensus {
+    /// Returns the number of log entries that the index covers.
+    pub fn indexed_count(&self) -> u64 {
+        self.index().indexed_count()
+    }
+
     /// Runs `query` once the index covers every entry that this replica has applied.
     async fn query_index<T: Send + 'static>(
         &self,

@@ -4,7 +4,7 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 
 use super::{Frame, RECOVERY_PATH, STATUS_METHOD, format_sentence};
-use crate::formatting::{chart_name, format_duration, person_name};
+use crate::formatting::{chart_name, format_duration, index_progress, person_name};
 use crate::language::{say, translate_code};
 
 /// Renders the cluster's status banners and the most urgent unacknowledged alarm. Showing more alarms would push a case
@@ -15,6 +15,7 @@ pub(super) fn status_banners(frame: &Frame) -> Markup {
     // The freeze on releases after a restore has its own banner, so its alarm is left out.
     let is_shown = |candidate: &&pb::Alarm| candidate.acknowledged.is_none() && candidate.name != "recovery:frozen";
     let unacknowledged: Vec<_> = frame.alarms.iter().filter(is_shown).collect();
+    let own_node = status.nodes.iter().find(|node| node.id == status.answering_node);
     html! {
         div #trouble {
             @if frame.may_call(STATUS_METHOD) && (!status.has_quorum || status.leader.is_none()) {
@@ -31,6 +32,12 @@ pub(super) fn status_banners(frame: &Frame) -> Markup {
                     b { (say!("recovery-banner")) }
                     " " (say!("recovery-banner-means"))
                     @if frame.has_customs_role() { a href=(RECOVERY_PATH) { (say!("recovery-link")) } }
+                }
+            }
+            @if let Some(node) = own_node.filter(|node| !node.building_indexes.is_empty()) {
+                div.banner #indexing role="status" {
+                    b { (say!("indexing-banner", indexes = index_progress(&node.building_indexes))) }
+                    " " (say!("indexing-banner-means"))
                 }
             }
             @if !status.observe_only_lanes.is_empty() {

@@ -68,3 +68,15 @@ event-scanner_caught_up = Scans nach Wiederherstellung nachgeliefert
 event-recovery_confirmed = Wiederherstellung bestätigt
 event-release_suspended = Freigabe ausgesetzt
 event-release_resumed = Freigabe gilt wieder
+
+indexes = Indizes
+indexes-built = aufgebaut
+index-progress = { $index ->
+    [history] Fallverlauf
+    [personal] Beteiligte
+    [search] Suche und Berichte
+   *[other] { $index }
+    } { $percent } %
+indexing-banner = Indizes werden aufgebaut: { $indexes }.
+indexing-banner-means = Tor und Fälle sind verfügbar. Neue Container warten unter Umständen auf ihre Auswahl.
+lookup-incomplete = Die Ergebnisse sind unvollständig: Der Suchindex wird noch aufgebaut. Suchen Sie später erneut.

@@ -48,3 +48,15 @@ status-frozen = Release frozen
 stage-frozen = waits for the end of the freeze
 gate-frozen = Releases are frozen after a restore
 gate-step-frozen = Two officers must confirm the recovery.
+
+indexes = Indexes
+indexes-built = built
+index-progress = { $index ->
+    [history] case history
+    [personal] traders
+    [search] search and reports
+   *[other] { $index }
+    } { $percent } %
+indexing-banner = Indexes are being built: { $indexes }.
+indexing-banner-means = The gate and the queue work. New containers may wait for their selection.
+lookup-incomplete = These results are incomplete: the search index is still being built. Search again later.

@@ -89,7 +89,7 @@ impl Heartbeats {
     pub(super) fn step_down_if_unfit(&self) {
         let bad_clock_or_certificate =
             matches!(*self.inner.clock_status.borrow(), ClockStatus::Off(_)) || self.has_invalid_certificate();
-        let unfit = bad_clock_or_certificate || self.has_impaired_personal_store(self.inner.node);
+        let unfit = bad_clock_or_certificate || !self.can_screen(self.inner.node);
         if !unfit
             || !self.inner.consensus.is_leader()
             || self.inner.transferring_leadership.swap(true, Ordering::Relaxed)
@@ -99,8 +99,7 @@ impl Heartbeats {
         let heartbeats = self.clone();
         tokio::spawn(async move {
             let to = heartbeats.best_successor().filter(|node| {
-                heartbeats.may_lead(*node)
-                    && (bad_clock_or_certificate || !heartbeats.has_impaired_personal_store(*node))
+                heartbeats.may_lead(*node) && (bad_clock_or_certificate || heartbeats.can_screen(*node))
             });
             if let Some(to) = to {
                 let reason = if bad_clock_or_certificate {

@@ -305,6 +305,9 @@ impl LocalNode {
         });
         let mut node = portcullis_wire::cluster::encode_node(id, &record, heartbeat.as_ref());
         node.address = address.to_owned();
+        if is_local || record.up {
+            node.building_indexes = core.heartbeats.building_indexes(id);
+        }
         let current_address = core.consensus.resolve_address(id.0, address.to_owned());
         // `found_at` is the address at which the member is actually reached, if that differs from its registered
         // address. It is omitted for a member that is down.

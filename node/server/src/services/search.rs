@@ -1,5 +1,7 @@
 //! The search service and other queries on the search index.
 
+mod incomplete;
+
 use std::sync::Arc;
 
 use portcullis_consensus::View;
@@ -46,7 +48,8 @@ impl IndexQueries {
         rpc: &RpcContext,
         request: pb::SearchInspectionsRequest,
     ) -> Result<pb::SearchInspectionsResponse, Status> {
-        let (cluster, consistency) = (self.core.cluster, request.consistency);
+        let (cluster, consistency, allow_incomplete) =
+            (self.core.cluster, request.consistency, request.allow_incomplete);
         let mut search =
             decode_search(request, cluster).map_err(|error| status::invalid_query("page_token", &error))?;
         let LedgerRead { view, read_point } = self.core.read_ledger(consistency, rpc).await?;
@@ -61,9 +64,20 @@ impl IndexQueries {
         if !search.query.threat.is_empty() || !search.query.officer.is_empty() {
             require_customs(&caller, "a search for a threat or an officer")?;
         }
-        let page = self.index.read(view.log_size, move |reader| {
+        let log_size = view.log_size;
+        let indexed = if allow_incomplete {
+            self.index.wait_for(log_size).await.min(log_size)
+        } else {
+            log_size
+        };
+        let incomplete = (indexed < log_size).then(|| pb::IndexProgress {
+            index: "search".to_owned(),
+            indexed,
+            log_size,
+        });
+        let read_page = move |reader: Option<&portcullis_search::Reader<'_>>| {
             let (mut results, mut numbers) = (Vec::new(), Vec::new());
-            let collect_result = |case: Inspection| {
+            let mut collect_result = |case: Inspection| {
                 // While releases are frozen after a restore, the index still lists containers as released. So filter
                 // again on the disposition that clients see.
                 let (case, wanted) = (view.ledger.inspection_for_clients(&case), &search.query.dispositions);
@@ -83,9 +97,14 @@ impl IndexQueries {
                 numbers.push(case.no);
                 results.len() < search.page_size
             };
-            let mut last = match caller.terminals() {
-                Some(terminals) => reader.search_at_terminals(terminals, &search.query, collect_result)?,
-                None => reader.search(&search.query, collect_result)?,
+            let search_index = |visit: &mut dyn FnMut(Inspection) -> bool| match (reader, caller.terminals()) {
+                (Some(reader), Some(terminals)) => reader.search_at_terminals(terminals, &search.query, visit),
+                (Some(reader), None) => reader.search(&search.query, visit),
+                (None, _) => Ok(None),
+            };
+            let mut last = match incomplete {
+                Some(_) => incomplete::search(&view.ledger, &search.query, search_index, collect_result)?,
+                None => search_index(&mut collect_result)?,
             };
             let keep_count = count_within_response_limit(&results);
             if keep_count < results.len() {
@@ -97,9 +116,15 @@ impl IndexQueries {
                 next_page_token: last
                     .map_or_else(String::new, |last| encode_page_token(cluster, last, search.conditions)),
                 read_point: Some(read_point),
+                incomplete,
             })
-        });
-        page.await.map_err(query_error_status)
+        };
+        let page = match indexed {
+            // The index is not open yet.
+            0 if allow_incomplete => read_page(None).map_err(QueryError::Index),
+            _ => self.index.read(indexed, move |reader| read_page(Some(reader))).await,
+        };
+        page.map_err(query_error_status)
     }
 
     /// Folds the last `limit` concluded inspections into `state`, newest first. Exercises are included but do not count

@@ -29,8 +29,8 @@ pub(super) async fn list(
     case: Arc<Inspection>,
     terminals: Vec<TerminalId>,
 ) -> Result<Vec<pb::ReferenceImage>, Status> {
-    // Do not wait for the index to catch up: older references are still useful, and the analyst is waiting.
-    let found = queries.index.read(0, move |reader| {
+    let log_size = *queries.core.consensus.watch_log_size().borrow();
+    let found = queries.index.read(log_size, move |reader| {
         let earlier_passes = views_by_pass(&case)
             .into_values()
             .rev()
