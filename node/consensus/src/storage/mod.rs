@@ -8,6 +8,7 @@
 //! | `incarnation` | a random ID that detects a wiped data directory |
 //! | `encoding` | decoding helpers for files and messages |
 //! | `remedy` | operator advice for file system errors |
+//! | `scrub_cursor` | paces and resumes scrubs |
 
 #[allow(clippy::disallowed_methods, reason = "wraps the blocking thread pool")]
 pub(crate) mod blocking;
