@@ -9,6 +9,7 @@ mod commitments;
 mod expiry;
 mod fallback;
 mod follow;
+mod lookups;
 mod parties;
 mod peers;
 mod pieces;
@@ -29,11 +30,12 @@ use std::sync::atomic::AtomicUsize;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use portcullis_config::NodeConfig;
 use portcullis_consensus::{Connector, Consensus, Disk};
 use portcullis_detectors::manifest::VagueGoods;
 use portcullis_domain::detail;
-use portcullis_domain::id::{ClusterId, Digest};
+use portcullis_domain::id::{ClusterId, Digest, ListName};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::outcome::{Refusal, RefusalReason};
 use portcullis_domain::recovery::{HOLD_NOTE, HOLD_NOTE_TEXT};
@@ -69,7 +71,8 @@ const RETRY_AFTER: Duration = Duration::from_millis(200);
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Returns the watch lists that match any of the names, and whether any list could not be checked.
-type ScreeningFn = Box<dyn Fn(&Ledger, &[&str]) -> (Vec<portcullis_domain::id::ListName>, bool) + Send + Sync>;
+type ScreeningFn =
+    Box<dyn Fn(&Ledger, Vec<String>) -> BoxFuture<'static, Result<(Vec<ListName>, bool), Status>> + Send + Sync>;
 
 /// This node's handle to the store. Clones share state.
 #[derive(Clone)]
@@ -109,6 +112,7 @@ struct Shared {
     missing_counts: Mutex<MissingCounts>,
     writes: Arc<Rounds<Vec<Arc<Record>>>>,
     lease_reads: Arc<Rounds<()>>,
+    lookups: Arc<Rounds<Vec<lookups::QueuedLookup>>>,
     health: StoreHealth,
     scrubs: scrub::ScrubState,
     backlog: fallback::Backlog,
@@ -151,6 +155,7 @@ impl PersonalData {
             missing_counts: Mutex::default(),
             writes: Arc::default(),
             lease_reads: Arc::default(),
+            lookups: Arc::default(),
             health: heartbeats.store_health().clone(),
             scrubs: scrub::ScrubState::default(),
             backlog: fallback::Backlog::default(),
@@ -283,11 +288,10 @@ impl PersonalData {
         }
         let wanted = ids.clone();
         let read_local = move |store: &mut Store| wanted.into_iter().map(|id| Ok((id, store.get(id)?))).collect();
-        let (mut found, failure): (Vec<(Digest, Lookup<Record>)>, _) =
-            match self.0.replica.with_store_unboxed(read_local).await {
-                Ok(found) => (found, None),
-                Err(error) => (ids.into_iter().map(|id| (id, Lookup::Missing)).collect(), Some(error)),
-            };
+        let (mut found, failure): (Vec<(Digest, Lookup<Record>)>, _) = match self.look_up(read_local).await {
+            Ok(found) => (found, None),
+            Err(error) => (ids.into_iter().map(|id| (id, Lookup::Missing)).collect(), Some(error)),
+        };
         let missing = found.iter().filter(|(_, record)| *record == Lookup::Missing);
         let missing: Vec<Digest> = missing.map(|(id, _)| *id).collect();
         let mut all_responded = true;
@@ -302,7 +306,7 @@ impl PersonalData {
             }
         }
         if let Some(error) = failure.filter(|_| found.iter().any(|(_, record)| *record == Lookup::Missing)) {
-            return Err(unavailable(error));
+            return Err(error);
         }
         Ok((found.into_iter().map(|(_, record)| record).collect(), all_responded))
     }

@@ -150,7 +150,7 @@ impl PersonalData {
         before: InspectionNo,
         max: usize,
     ) -> Result<Vec<InspectionNo>, Status> {
-        self.read(move |store: &mut Store| store.earlier_visits(party, before, max))
+        self.look_up(move |store| store.earlier_visits(party, before, max))
             .await
     }
 
@@ -164,13 +164,13 @@ impl PersonalData {
         if last_synced_at.is_some_and(|at| at.elapsed() <= MAX_HISTORY_STALENESS) {
             let read_if_stored =
                 move |store: &mut Store| (store.get(party)? != Lookup::Missing).then(|| read(store)).transpose();
-            result_without_waiting = self.read(read_if_stored).await?;
+            result_without_waiting = self.look_up(read_if_stored).await?;
         }
         let (is_missing, history) = match result_without_waiting {
             Some(result) => result,
             None if self.try_to_catch_up().await => {
                 *synced.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
-                self.read(read).await?
+                self.look_up(read).await?
             }
             None => {
                 return Err(unavailable(
@@ -194,7 +194,7 @@ impl PersonalData {
     ) -> Result<HitStatus, Status> {
         self.try_to_catch_up().await;
         let (name, entry) = (name.to_owned(), entry.to_owned());
-        self.read(move |store| store.hit_status(&name, &entry, inspection))
+        self.look_up(move |store| store.hit_status(&name, &entry, inspection))
             .await
     }
 

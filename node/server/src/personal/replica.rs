@@ -88,6 +88,10 @@ impl Replica {
         result.inspect_err(|error| self.backend.report_fault(error))
     }
 
+    pub(super) fn report_fault(&self, error: &Error) {
+        self.backend.report_fault(error);
+    }
+
     pub(super) fn is_on_real_disk(&self) -> bool {
         self.backend.disk.is_real()
     }

@@ -397,7 +397,7 @@ impl PersonalData {
                     let known = known.entry(equipment).or_default();
                     known.seal(manifest, is_amendment, in_flight.records(equipment), &mut records);
                 }
-                SensitivePart::Collector(collector) => self.seal_collector(collector, &mut records),
+                SensitivePart::Collector(collector) => self.seal_collector(collector, &mut records).await?,
                 SensitivePart::Reason(target, reason) => {
                     let mut parties = match &target {
                         InspectionRef::Container(equipment) => known
@@ -423,21 +423,18 @@ impl PersonalData {
         Ok(())
     }
 
-    fn seal_collector(&self, collector: &mut Collector, records: &mut Vec<Arc<Record>>) {
+    async fn seal_collector(&self, collector: &mut Collector, records: &mut Vec<Arc<Record>>) -> Result<(), Status> {
         let names = Vec::from_iter(collector.parties.iter().filter_map(|party| match &party.identity {
-            Personal::Open { value, .. } => Some(PartyDetails::parse(value).name),
+            Personal::Open { value, .. } => Some(PartyDetails::parse(value).name.to_owned()),
             Personal::Sealed(_) => None,
         }));
         if names.is_empty() {
-            return;
+            return Ok(());
         }
-        let view = self.0.consensus.view();
-        let screened = self
-            .0
-            .screen_collectors
-            .get()
-            .map(|screen| screen(&view.ledger, &names));
-        (collector.listed_on, collector.unscreened) = screened.unwrap_or((Vec::new(), true));
+        (collector.listed_on, collector.unscreened) = match self.0.screen_collectors.get() {
+            Some(screen) => self.0.consensus.with_ledger(|ledger| screen(ledger, names)).await?,
+            None => (Vec::new(), true),
+        };
         for party in &mut collector.parties {
             if let Personal::Open { value, .. } = &party.identity {
                 // Ignore the caller's salt, so that equal names never share a record.
@@ -446,6 +443,7 @@ impl PersonalData {
                 records.push(Arc::new(record));
             }
         }
+        Ok(())
     }
 
     /// Waits until this node has applied every write that was acknowledged before the call. Concurrent calls share a read.

@@ -12,7 +12,6 @@ use portcullis_consensus::Consensus;
 use portcullis_domain::backoff::Backoff;
 use portcullis_domain::id::{Digest, ListName};
 use portcullis_domain::ledger::Ledger;
-use portcullis_domain::manifest::PartyRole;
 use portcullis_domain::targeting::ListVersion;
 use portcullis_proto::v1 as pb;
 use portcullis_watchlist::{
@@ -20,9 +19,8 @@ use portcullis_watchlist::{
 };
 use prost::Message as _;
 use tokio::sync::{Notify, Semaphore, watch};
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
-use super::hits::{self, DeclaredValue};
 use crate::memory::{self, InsufficientMemory, LOAD_RESERVE_PERCENT};
 use crate::personal::{Lookup, PersonalData};
 
@@ -30,7 +28,7 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// A list counts as unreadable after this many failed reads, until one succeeds. Slow reads do not count.
 const UNREADABLE_AFTER_READS: u64 = 6;
 /// How long selection waits for a new index, so that a small list takes effect as soon as it is imported.
-const INDEX_WAIT: Duration = Duration::from_secs(1);
+pub(super) const INDEX_WAIT: Duration = Duration::from_secs(1);
 /// The backoff for retrying a list that does not fit in memory.
 const TOO_LARGE_BACKOFF: Backoff = Backoff::new(Duration::from_secs(2), Duration::from_secs(300));
 /// The estimated memory for loading an entry with three names.
@@ -194,6 +192,7 @@ struct Shared {
     states: watch::Sender<BTreeMap<Digest, ListState>>,
     /// The last ready version of each list, used while a newer one is being built.
     previous: Mutex<Versions>,
+    started: Instant,
     load_requested: Notify,
     /// Parsing takes several times the memory of the files, so a node parses one list at a time.
     parsing: Arc<Semaphore>,
@@ -204,6 +203,7 @@ impl Default for WatchListIndexes {
         Self(Arc::new(Shared {
             states: watch::Sender::default(),
             previous: Mutex::default(),
+            started: Instant::now(),
             load_requested: Notify::new(),
             parsing: Arc::new(Semaphore::new(1)),
         }))
@@ -240,20 +240,9 @@ impl WatchListIndexes {
         pending.map(|list| u64::from(list.entries) * BYTES_PER_ENTRY).sum()
     }
 
-    /// Returns the lists that match any of these names or identifiers, and whether any list could not be checked.
-    pub(crate) fn screen_names(&self, ledger: &Ledger, names: &[&str]) -> (Vec<ListName>, bool) {
-        let (mut lists_with_hit, mut any_unchecked) = (Vec::new(), false);
-        for list in ledger.watch_lists().map(|entry| &entry.list) {
-            let (_, ListState::Ready(indexed)) = self.version_in_use(list) else {
-                any_unchecked = true;
-                continue;
-            };
-            let mut values = names.iter().map(|name| DeclaredValue::party(PartyRole::Other, name));
-            if values.any(|value| !hits::find(&list.name, &indexed, &value).is_empty()) {
-                lists_with_hit.push(list.name.clone());
-            }
-        }
-        (lists_with_hit, any_unchecked)
+    /// Returns the time since this node began to load its lists.
+    pub(super) fn uptime(&self) -> Duration {
+        self.0.started.elapsed()
     }
 
     /// Waits up to `time_limit` for a list to load, and returns its state.
@@ -403,6 +392,14 @@ impl WatchListIndexes {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    impl WatchListIndexes {
+        pub(in crate::selector) fn insert_state(&self, list: &ListVersion, state: ListState) {
+            self.0
+                .states
+                .send_modify(|states| drop(states.insert(list.record, state)));
+        }
+    }
 
     fn version(contents: &[&'static str]) -> Digest {
         let files = contents

@@ -3,6 +3,7 @@
 //! these inputs, and the ledger makes the selection.
 
 mod alarms;
+mod collectors;
 mod departures;
 mod draw_key;
 mod held_bills;
