@@ -3,7 +3,8 @@
 //! A posting list holds ascending entry numbers as delta-encoded varints (LEB128): base 128, low digits first, with the high
 //! bit set on all digits but the last. Ten entries a few thousand apart take about twenty bytes.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 use std::io;
 
 use bytes::Bytes;
@@ -60,70 +61,36 @@ struct OpenPostingList {
     last: Option<u64>,
 }
 
-/// Turns log entries into index writes. Caches the posting lists of open inspections only.
-#[derive(Debug, Default)]
-pub(crate) struct PostingLists {
-    open: HashMap<u64, OpenPostingList>,
-}
-
-impl PostingLists {
-    /// Builds the batch for the entries that follow those in the store. Loads uncached posting lists from the store.
-    pub(crate) fn build_batch(&mut self, store: &dyn StateStore, entries: &[(u64, Bytes)]) -> io::Result<StateBatch> {
-        let mut batch = StateBatch::default();
-        let (mut touched, mut to_evict) = (BTreeSet::new(), Vec::new());
-        for (entry, leaf) in entries {
-            let leaf = codec::from_bytes::<Leaf>(leaf)
-                .map_err(|error| invalid(format!("entry {entry} of the decision log: {error}")))?;
-            if entry.is_multiple_of(BUNDLE_LEAVES) {
-                batch
-                    .puts
-                    .push((numbered_key(time_prefix(leaf.at), *entry), Vec::new()));
+/// Builds the index writes for the entries that follow those in the store.
+pub(crate) fn build_batch(store: &dyn StateStore, entries: &[(u64, Bytes)]) -> io::Result<StateBatch> {
+    let (mut puts, mut lists) = (Vec::new(), BTreeMap::new());
+    for (entry, leaf) in entries {
+        let leaf = codec::from_bytes::<Leaf>(leaf)
+            .map_err(|error| invalid(format!("entry {entry} of the decision log: {error}")))?;
+        if entry.is_multiple_of(BUNDLE_LEAVES) {
+            puts.push((numbered_key(time_prefix(leaf.at), *entry), Vec::new()));
+        }
+        let opens_inspection = matches!(leaf.event, Event::Announced { .. });
+        let subjects = leaf.event.subjects();
+        for inspection in subjects.inspections {
+            let list = match lists.entry(inspection.0) {
+                Entry::Occupied(loaded) => loaded.into_mut(),
+                Entry::Vacant(slot) => slot.insert(OpenPostingList::load(store, inspection.0, opens_inspection)?),
+            };
+            if list.last.is_none_or(|last| last < *entry) {
+                push_posting(&mut list.postings, list.last, *entry);
+                list.last = Some(*entry);
             }
-            let opens_inspection = matches!(leaf.event, Event::Announced { .. });
-            let closes_inspection =
-                leaf.event.closed_inspection().is_some() || matches!(leaf.event, Event::ReadingsDeleted { .. });
-            let subjects = leaf.event.subjects();
-            for inspection in subjects.inspections {
-                let inspection_no = inspection.0;
-                let list = match self.open.entry(inspection_no) {
-                    std::collections::hash_map::Entry::Occupied(cached) => cached.into_mut(),
-                    std::collections::hash_map::Entry::Vacant(slot) => {
-                        // A report can arrive after the inspection has closed. No closing event would follow, so evict
-                        // the list from the cache at the end of this batch.
-                        to_evict.extend(matches!(leaf.event, Event::Reported { .. }).then_some(inspection_no));
-                        slot.insert(OpenPostingList::load(store, inspection_no, opens_inspection)?)
-                    }
-                };
-                if list.last.is_none_or(|last| last < *entry) {
-                    push_posting(&mut list.postings, list.last, *entry);
-                    list.last = Some(*entry);
-                }
-                touched.insert(inspection_no);
-                if closes_inspection {
-                    to_evict.push(inspection_no);
-                }
-                if let Some(container) = subjects.equipment.as_ref().filter(|_| opens_inspection) {
-                    batch
-                        .puts
-                        .push((numbered_key(container_prefix(container), inspection_no), Vec::new()));
-                }
+            if let Some(container) = subjects.equipment.as_ref().filter(|_| opens_inspection) {
+                puts.push((numbered_key(container_prefix(container), inspection.0), Vec::new()));
             }
         }
-        if let Some((last, _)) = entries.last() {
-            batch
-                .puts
-                .push((INDEXED_COUNT_KEY.to_vec(), (last + 1).to_be_bytes().to_vec()));
-        }
-        let lists = touched.into_iter().filter_map(|inspection_no| {
-            let list = self.open.get(&inspection_no)?;
-            Some((inspection_key(inspection_no), list.postings.clone()))
-        });
-        batch.puts.extend(lists);
-        for inspection_no in to_evict {
-            self.open.remove(&inspection_no);
-        }
-        Ok(batch)
     }
+    if let Some((last, _)) = entries.last() {
+        puts.push((INDEXED_COUNT_KEY.to_vec(), (last + 1).to_be_bytes().to_vec()));
+    }
+    puts.extend(lists.into_iter().map(|(no, list)| (inspection_key(no), list.postings)));
+    Ok(StateBatch { puts, checkpoint: None })
 }
 
 impl OpenPostingList {
@@ -173,7 +140,6 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("sled");
         let store = SledStore::open(&path).unwrap();
-        let mut posting_lists = PostingLists::default();
         let started = std::time::Instant::now();
         let mut indexing_time = std::time::Duration::ZERO;
         let mut next = 0;
@@ -193,19 +159,19 @@ mod tests {
                 })
                 .collect();
             let since = std::time::Instant::now();
-            let batch = posting_lists.build_batch(&store, &entries).unwrap();
+            let batch = build_batch(&store, &entries).unwrap();
             store.apply(batch).unwrap();
             store.flush().unwrap();
             indexing_time += since.elapsed();
             next = until;
         }
         eprintln!(
-            "{} entries in {:.0} s ({:.0} s of it for the leaves), {} MB on disk, {} posting lists in memory",
+            "{} entries in {:.0} s ({:.0} s of it for the leaves), {} MB on disk, {} MB resident",
             COUNT * STEPS,
             started.elapsed().as_secs_f64(),
             (started.elapsed() - indexing_time).as_secs_f64(),
             store.disk_bytes() >> 20,
-            posting_lists.open.len(),
+            samples::resident_bytes() >> 20,
         );
         drop(store);
         let resident = samples::resident_bytes();
@@ -232,7 +198,10 @@ mod tests {
 
         pub(super) fn leaf(entry: u64, inspection_no: u64, step: u64, steps: u64) -> Bytes {
             let inspection = InspectionNo(inspection_no);
-            let equipment = format!("ABCU{inspection_no:07}").parse().unwrap();
+            // Real container numbers arrive in no order.
+            let equipment = format!("ABCU{:07}", inspection_no * 6_180_341 % 10_000_000)
+                .parse()
+                .unwrap();
             let event = match step {
                 0 => Event::Announced {
                     inspection,

@@ -9,7 +9,9 @@
 //! | `by_inspection` | posting lists of each inspection's entries |
 //! | `state_store` | the storage trait and key layout |
 //! | `sled_store` | the sled implementation |
+//! | `blocks` | packing of many keys into one sled value |
 
+mod blocks;
 pub(crate) mod by_inspection;
 #[allow(clippy::disallowed_methods, reason = "sled does its own I/O")]
 pub(crate) mod sled_store;
@@ -31,7 +33,6 @@ use crate::catch_up::entries::read_entries;
 use crate::catch_up::fetch::Fetcher;
 use crate::decision_log::load::LogLoad;
 use crate::errors::ReadError;
-use crate::index::by_inspection::PostingLists;
 use crate::index::sled_store::{SledStore, mark_damaged, move_aside};
 use crate::index::state_store::{StateStore, inspection_key};
 use crate::state::checkpoint::Checkpoint;
@@ -39,9 +40,8 @@ use crate::state::replay_check::check_replay;
 use crate::state::replica::Replica;
 use crate::storage::remedy::remedy;
 
-/// Large enough that, during a rebuild, most inspections open and close within one batch. The list of an inspection's
-/// entries is then written only once.
-const BATCH_ENTRIES: usize = 4 * 1024;
+/// Large, so that a rebuild rewrites each block of the store only a few times. The entries take about 10 MB.
+const BATCH_ENTRIES: usize = 32 * 1024;
 const ENTRIES_PER_READ: usize = 1024;
 /// Pause between batches, unless a query is waiting. Each batch wakes several threads, whereas extra entries in a batch
 /// are cheap.
@@ -172,7 +172,6 @@ impl Index {
         let mut applied = replica.applied.subscribe();
         // Index the entries that were already replayed, even if nothing new is applied.
         applied.mark_changed();
-        let mut posting_lists = PostingLists::default();
         let mut unflushed: Option<Unflushed> = None;
         let mut load = LogLoad::new(replica.ledger.checkpoint().log_size);
         let mut query_waiting = false;
@@ -198,10 +197,7 @@ impl Index {
             // during that time.
             while self.indexed_count() <= head.log_size {
                 let from = self.indexed_count();
-                let (updated_lists, written) = self
-                    .index_batch(fetcher, stop, posting_lists, head, max_entries)
-                    .await?;
-                posting_lists = updated_lists;
+                let written = self.index_batch(fetcher, stop, head, max_entries).await?;
                 let Some(checkpoint) = written else { break };
                 let pending = unflushed.get_or_insert_with(|| Unflushed {
                     since: Instant::now(),
@@ -272,16 +268,15 @@ impl Index {
 
     /// Indexes one batch of entries, and stores a checkpoint if the batch reaches `head`.
     ///
-    /// Returns `posting_lists` for reuse. The second value is `None` if nothing was written, because the node is
-    /// stopping or the entries are unavailable. Otherwise it holds the stored checkpoint, if there is one.
+    /// Returns `None` if nothing was written, because the node is stopping or the entries are unavailable. Otherwise
+    /// the result holds the stored checkpoint, if there is one.
     async fn index_batch(
         &self,
         fetcher: &Fetcher,
         stop: &CancellationToken,
-        mut posting_lists: PostingLists,
         head: Checkpoint,
         max_entries: usize,
-    ) -> io::Result<(PostingLists, Option<Option<Checkpoint>>)> {
+    ) -> io::Result<Option<Option<Checkpoint>>> {
         let from = self.indexed_count();
         let mut entries: Vec<(u64, Bytes)> = Vec::new();
         let mut next = from;
@@ -292,14 +287,14 @@ impl Index {
                 .min(max_entries);
             let read = tokio::select! {
                 read = read_entries(fetcher, next, entries_to_read) => read,
-                () = stop.cancelled() => return Ok((posting_lists, None)),
+                () = stop.cancelled() => return Ok(None),
             };
             match read {
                 Ok(read) => entries.extend(read),
                 Err(ReadError::Storage(error)) => return Err(io::Error::other(error)),
                 Err(error) if entries.is_empty() => {
                     tracing::warn!(%error, "the index is waiting for decision log entries");
-                    return Ok((posting_lists, None));
+                    return Ok(None);
                 }
                 // Index the entries read so far.
                 Err(_) => break,
@@ -308,18 +303,17 @@ impl Index {
         }
         let checkpoint = (next == head.log_size).then_some(head);
         let Some(store) = self.store() else {
-            return Ok((posting_lists, None));
+            return Ok(None);
         };
         let writing = move || {
-            let mut batch = posting_lists.build_batch(&*store, &entries)?;
+            let mut batch = by_inspection::build_batch(&*store, &entries)?;
             batch.checkpoint = checkpoint;
-            store.apply(batch)?;
-            Ok(posting_lists)
+            store.apply(batch)
         };
         let written = fetcher.replica.blocking.run(writing).await;
-        let posting_lists = self.check_write(written)?;
+        self.check_write(written)?;
         self.indexed.send_replace(Some(next));
-        Ok((posting_lists, Some(checkpoint)))
+        Ok(Some(checkpoint))
     }
 
     /// Returns the numbers of all entries about an inspection, in ascending order.

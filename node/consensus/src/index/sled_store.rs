@@ -7,17 +7,22 @@ use std::fs::File;
 use std::io;
 use std::panic::AssertUnwindSafe;
 use std::path::{Path, PathBuf};
+use std::sync::{PoisonError, RwLock, RwLockReadGuard};
 use std::time::{Duration, Instant};
 
-use crate::index::state_store::{CHECKPOINT_KEY, INDEXED_COUNT_KEY, StateBatch, StateStore};
+use crate::index::blocks::BlockTree;
+use crate::index::state_store::{CHECKPOINT_KEY, StateBatch, StateStore};
 use crate::state::checkpoint::Checkpoint;
 
 /// The schema version. Each version uses its own tree, which is populated from the decision log.
-const FORMAT: u32 = 2;
+const FORMAT: u32 = 3;
+/// The tree of schema version 2, which has the same pairs, each under its own sled key.
+const UNPACKED_TREE: &str = "state-2";
+const CONVERSION_BATCH_PAIRS: usize = 16 * 1024;
 /// A tree's name is this prefix followed by the schema version.
 const TREE_PREFIX: &str = "state-";
-/// Configured page cache size. sled's actual memory use is many times higher.
-const CACHE_BYTES: u64 = 8 << 20;
+/// Configured page cache size. sled evicts late, so it can hold several thousand pages more.
+const CACHE_BYTES: u64 = 4 << 20;
 /// How long opening waits for a store that is in use.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -25,7 +30,8 @@ const LOCK_TIMEOUT: Duration = Duration::from_secs(5);
 #[derive(Debug)]
 pub(crate) struct SledStore {
     db: sled::Db,
-    tree: sled::Tree,
+    /// Locked, because a read takes several steps, between which no block may split.
+    tree: RwLock<BlockTree>,
     file: File,
 }
 
@@ -78,7 +84,8 @@ impl SledStore {
         // sled's recovery code can panic on a damaged store. Catch the panic, so that it does not stop the node.
         let opened = std::panic::catch_unwind(AssertUnwindSafe(|| {
             let db = config.open()?;
-            let tree = db.open_tree(format!("{TREE_PREFIX}{FORMAT}"))?;
+            let mut tree = BlockTree(db.open_tree(format!("{TREE_PREFIX}{FORMAT}"))?);
+            convert_unpacked_tree(&db, &mut tree)?;
             drop_older_trees(&db)?;
             // Read the checkpoint now, to detect a damaged page early.
             tree.get(CHECKPOINT_KEY)?;
@@ -92,8 +99,30 @@ impl SledStore {
         File::open(folder)
             .and_then(|folder| folder.sync_all())
             .map_err(OpenFailure::Io)?;
+        let tree = RwLock::new(tree);
         Ok(SledStore { db, tree, file })
     }
+
+    fn tree(&self) -> RwLockReadGuard<'_, BlockTree> {
+        self.tree.read().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Copies the index of an earlier release, so that an upgrade needs no rebuild and keeps the checkpoint. An interrupted
+/// copy is repeated at the next startup, because the old tree is only dropped afterwards.
+fn convert_unpacked_tree(db: &sled::Db, tree: &mut BlockTree) -> sled::Result<()> {
+    if !db.tree_names().contains(&UNPACKED_TREE.into()) {
+        return Ok(());
+    }
+    let mut pairs = db.open_tree(UNPACKED_TREE)?.iter().peekable();
+    while pairs.peek().is_some() {
+        let batch = pairs
+            .by_ref()
+            .take(CONVERSION_BATCH_PAIRS)
+            .collect::<sled::Result<Vec<_>>>()?;
+        tree.insert_all(batch.iter().map(|(key, value)| (&key[..], &value[..])))?;
+    }
+    Ok(())
 }
 
 /// Drops the trees of older schema versions.
@@ -132,7 +161,7 @@ impl OpenFailure {
             sled::Error::Io(error) if error.raw_os_error().is_some() && error.kind() != io::ErrorKind::IsADirectory => {
                 OpenFailure::Io(error)
             }
-            other => OpenFailure::Damaged(self::to_io_error(other)),
+            other => OpenFailure::Damaged(other.into()),
         }
     }
 
@@ -174,69 +203,39 @@ pub(crate) fn move_aside(folder: &Path) -> io::Result<PathBuf> {
 
 impl StateStore for SledStore {
     fn checkpoint(&self) -> io::Result<Option<Checkpoint>> {
-        self.tree
-            .get(CHECKPOINT_KEY)
-            .map_err(to_io_error)?
+        self.get(CHECKPOINT_KEY)?
             .map(|bytes| Checkpoint::decode(&bytes))
             .transpose()
     }
 
     fn apply(&self, batch: StateBatch) -> io::Result<()> {
-        let mut changes = sled::Batch::default();
-        let count = batch.puts.len();
-        for (key, value) in batch.puts {
-            changes.insert(key, value);
-        }
-        if let Some(checkpoint) = batch.checkpoint {
-            changes.insert(CHECKPOINT_KEY, checkpoint.encode());
-        }
-        self.tree.apply_batch(changes).map_err(to_io_error)?;
-        // Each change leaves a stale copy of a page in memory. sled frees a few such copies every so many API calls,
-        // and a whole batch counts as only one call. So make one dummy read per change. Otherwise, batches of thousands
-        // of changes use gigabytes of memory.
-        for _ in 0..count {
-            self.tree.get(INDEXED_COUNT_KEY).map_err(to_io_error)?;
-        }
-        Ok(())
+        let checkpoint = batch
+            .checkpoint
+            .map(|checkpoint| (CHECKPOINT_KEY.to_vec(), checkpoint.encode()));
+        let pairs = batch.puts.iter().chain(&checkpoint);
+        let mut tree = self.tree.write().unwrap_or_else(PoisonError::into_inner);
+        tree.insert_all(pairs.map(|(key, value)| (&key[..], &value[..])))
     }
 
     fn flush(&self) -> io::Result<()> {
-        self.tree.flush().map_err(to_io_error)?;
+        self.db.flush()?;
         self.file.sync_data()
     }
 
     fn get(&self, key: &[u8]) -> io::Result<Option<Vec<u8>>> {
-        Ok(self.tree.get(key).map_err(to_io_error)?.map(|value| value.to_vec()))
+        self.tree().get(key)
     }
 
     fn keys(&self, prefix: &[u8], from: &[u8], max: usize) -> io::Result<Vec<Vec<u8>>> {
-        let mut keys = Vec::new();
-        for item in self.tree.range(from..) {
-            let (key, _) = item.map_err(to_io_error)?;
-            if !key.starts_with(prefix) || keys.len() == max {
-                break;
-            }
-            keys.push(key.to_vec());
-        }
-        Ok(keys)
+        self.tree().keys(prefix, from, max)
     }
 
     fn last(&self, prefix: &[u8], end: &[u8]) -> io::Result<Option<Vec<u8>>> {
-        match self.tree.range(prefix..end).next_back() {
-            Some(item) => Ok(Some(item.map_err(to_io_error)?.0.to_vec())),
-            None => Ok(None),
-        }
+        Ok(self.tree().key_before(end)?.filter(|key| key.as_slice() >= prefix))
     }
 
     fn disk_bytes(&self) -> u64 {
         self.db.size_on_disk().unwrap_or(0)
-    }
-}
-
-fn to_io_error(error: sled::Error) -> io::Error {
-    match error {
-        sled::Error::Io(error) => error,
-        other => io::Error::other(other.to_string()),
     }
 }
 
@@ -314,6 +313,30 @@ mod tests {
             assert!(!has("state-1") && has(&newer) && has("another"), "{names:?}");
             assert_eq!(store.checkpoint().unwrap(), batch().checkpoint);
             store.flush().unwrap();
+        }
+    }
+
+    #[test]
+    fn index_of_an_earlier_release_is_converted_even_after_a_rollback() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("sled");
+        let mut store = SledStore::open(&path).unwrap();
+        for count in [100, CONVERSION_BATCH_PAIRS as u64 + 100] {
+            let old = store.db.open_tree(UNPACKED_TREE).unwrap();
+            for number in 0..count {
+                old.insert(inspection_key(number), &count.to_be_bytes()).unwrap();
+            }
+            old.insert(CHECKPOINT_KEY, batch().checkpoint.unwrap().encode())
+                .unwrap();
+            store.flush().unwrap();
+            drop((old, store));
+
+            drop(SledStore::open(&path).unwrap());
+            store = SledStore::open(&path).unwrap();
+            assert_eq!(store.checkpoint().unwrap(), batch().checkpoint);
+            assert_eq!(store.keys(b"i", b"i", usize::MAX).unwrap().len() as u64, count);
+            assert_eq!(store.get(&inspection_key(7)).unwrap().unwrap(), count.to_be_bytes());
+            assert!(!store.db.tree_names().contains(&UNPACKED_TREE.into()));
         }
     }
 

@@ -8,8 +8,6 @@
 //! 'k' container 0x00 u64 inspection   empty; the key links a container to an inspection
 //! 't' u64 log time u64 entry          empty; the key records the time of a bundle's first entry
 //! ```
-//! There is one key per inspection rather than per entry, because sled's startup time and size grow with the number of
-//! keys.
 
 use std::fmt;
 use std::io;
