@@ -4,6 +4,7 @@
 use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Arc;
+use std::time::Duration;
 
 use portcullis_client::identity::{Credentials, set_credentials};
 use portcullis_client::signal::shutdown_signal;
@@ -22,6 +23,10 @@ use crate::cli::{
 };
 use crate::invitation::{CONFIG_DIR, Invitation};
 use crate::{bench, demo, device_check, setup, supervisor};
+
+/// How long a node keeps an idle thread of the blocking pool. The pool uses its threads in turn, so with tokio's ten
+/// seconds a few tasks per second keep all threads of a burst alive. The allocator retains megabytes for each.
+const IDLE_THREAD_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// Parses the command line and runs the command.
 pub fn run() -> ExitCode {
@@ -149,6 +154,7 @@ fn serve(mut config: NodeConfig, args: &NodeRunArgs) -> anyhow::Result<()> {
     raise_file_limit();
     let stop_with_stdin = args.stop_with_stdin;
     let mut runtime = tokio::runtime::Builder::new_multi_thread();
+    runtime.thread_keep_alive(IDLE_THREAD_TIMEOUT);
     if std::env::var_os("TOKIO_WORKER_THREADS").is_none() {
         runtime.worker_threads(worker_thread_count());
     }
