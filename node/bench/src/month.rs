@@ -113,9 +113,8 @@ impl Simulation {
         let shared_clock = Arc::clone(&clock);
         let now = Arc::new(move || Some(Timestamp(shared_clock.load(Ordering::Relaxed))));
         let mut settings = Settings::new(dir, cluster, NODE.0, now);
-        // Scale the limits down: here a Raft entry holds commands for all lanes, while in production it holds one or
+        // Scale the limit down: here a Raft entry holds commands for all lanes, while in production it holds one or
         // two.
-        settings.snapshot_every /= u64::from(LANES);
         settings.keep_entries /= u64::from(LANES);
         let consensus = Consensus::open(settings, tcp_connector()).await?;
         let members = BTreeMap::from([(NODE.0, Member::new(ADDRESS))]);

@@ -72,10 +72,12 @@ pub struct Settings {
     pub timing: Timing,
     /// Raft log settings.
     pub log: LogSettings,
-    /// Number of Raft entries between snapshots. Under heavy write load, the interval grows up to tenfold.
+    /// Number of Raft or decision log entries between snapshots. Under heavy write load, the interval grows up to ten
+    /// times as many Raft entries.
     pub snapshot_every: u64,
-    /// Minimum number of Raft entries retained before a snapshot, so that a briefly offline follower can catch up from
-    /// the log. The log also always reaches back to the previous snapshot, as a fallback if the newest is lost.
+    /// Number of Raft entries retained before a snapshot, so that a briefly offline follower can catch up from the log.
+    /// Fewer are retained if they exceed 64 MiB. The log always reaches back to the previous snapshot, as a fallback
+    /// if the newest is lost.
     pub keep_entries: u64,
     /// Default timeout for a proposal's outcome.
     pub patience: Duration,

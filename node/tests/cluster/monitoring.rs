@@ -18,7 +18,7 @@ use tonic_health::pb::HealthCheckRequest;
 use tonic_health::pb::health_check_response::ServingStatus;
 use tonic_health::pb::health_client::HealthClient;
 
-use crate::support::{Demo, eventually, free_port, portcullis};
+use crate::support::{Cluster, Demo, announce_request, eventually, free_port, portcullis};
 
 fn deploy_path(file: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../deploy").join(file)
@@ -397,4 +397,30 @@ async fn held_container_has_a_trace_with_spans_from_all_nodes() {
         "{findings:?}"
     );
     demo.interrupt().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: telemetry"]
+async fn metrics_show_where_the_memory_is() {
+    let cluster = Cluster::start(1, Vec::new()).await;
+    let address = cluster.nodes[&1].address.to_string();
+    let sample = async |metric: &str, part: &str| {
+        let (_, page) = http_get(&address, "/metrics").await?;
+        let prefix = format!("portcullis_memory_{metric}{{part=\"{part}\"}} ");
+        let value = page
+            .lines()
+            .find_map(|line| line.strip_prefix(&prefix)?.parse::<u64>().ok());
+        value.ok_or(page)
+    };
+    let empty_bytes = sample("part_bytes", "ledger_open_visits").await.unwrap();
+    cluster.announce(&announce_request("first", "MSKU1234565", "T1")).await;
+    assert_eq!(sample("items", "ledger_open_visits").await, Ok(1));
+    for cache in ["raft_log", "decision_log"] {
+        assert!(sample("part_bytes", cache).await.unwrap() > 0, "{cache}");
+    }
+    eventually("the ledger is measured again", async || {
+        let bytes = sample("part_bytes", "ledger_open_visits").await?;
+        (bytes > empty_bytes).then_some(()).ok_or(format!("{bytes} bytes"))
+    })
+    .await;
 }

@@ -72,6 +72,7 @@ impl Inner {
         let removed = self.disk.remove(&path);
         removed.map_err(|error| Self::io_error("remove", &path, &error))?;
         locked(&self.packs).retain(|pack| pack.number != number);
+        locked(&self.filters).remove(&number);
         // Best effort: a lookup table whose pack no longer exists is ignored.
         let _ = self.disk.remove(&self.path(&table::file_name(number)));
         Ok(deleted_count)

@@ -13,19 +13,21 @@
 //! | `compression` | lossless compression of images |
 //! | `derived` | recipes stored instead of readings |
 //! | `table` | lookup table of a sealed pack |
+//! | `filter` | ruling out sealed packs in memory |
 //! | `deletion` | deleting blobs |
 //! | `scrub` | finding damaged blobs |
 
 mod compression;
 mod deletion;
 pub(crate) mod derived;
+mod filter;
 pub(crate) mod pack;
 mod scrub;
 mod table;
 #[cfg(test)]
 mod tests;
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -36,6 +38,7 @@ use portcullis_domain::id::Digest;
 use tokio::sync::oneshot;
 use tokio_util::task::TaskTracker;
 
+use self::filter::PackFilter;
 use self::pack::{Extent, Extents, Format};
 use crate::storage::blocking::Blocking;
 use crate::storage::disk::{Disk, RandomAccess};
@@ -62,6 +65,8 @@ struct Inner {
     next_pack_number: AtomicU64,
     /// All packs, the oldest first.
     packs: Mutex<Vec<Pack>>,
+    /// The filters of the sealed packs that have been searched, by pack number.
+    filters: Mutex<BTreeMap<u64, PackFilter>>,
     /// Readers hold this lock shared, so that no pack is deleted during a read.
     deletion_lock: RwLock<()>,
     /// Pack number and digest of each blob that failed verification. These count as absent, so that they are replicated
@@ -139,6 +144,7 @@ impl Blobs {
             current_pack: Mutex::default(),
             next_pack_number: AtomicU64::default(),
             packs: Mutex::default(),
+            filters: Mutex::default(),
             deletion_lock: RwLock::default(),
             damaged: Mutex::default(),
         };
@@ -257,20 +263,15 @@ impl Inner {
     fn load(&self) -> io::Result<()> {
         let names = self.disk.list(&self.folder);
         let names = names.map_err(|error| Self::io_error("list", &self.folder, &error))?;
-        let table_numbers = names.iter().filter_map(|name| table::parse_file_name(name));
+        let table_numbers = BTreeSet::from_iter(names.iter().filter_map(|name| table::parse_file_name(name)));
         let mut numbers: Vec<u64> = names.iter().filter_map(|name| pack::parse_file_name(name)).collect();
         numbers.sort_unstable();
         // A table may remain after its pack was deleted. Do not reuse its number, or a new pack would be paired with
         // the stale table.
-        let next = numbers
-            .iter()
-            .copied()
-            .chain(table_numbers)
-            .max()
-            .map_or(0, |last| last + 1);
+        let next = numbers.iter().chain(&table_numbers).max().map_or(0, |last| last + 1);
         self.next_pack_number.store(next, Ordering::Relaxed);
         for number in numbers {
-            let contents = match names.contains(&table::file_name(number)) {
+            let contents = match table_numbers.contains(&number) {
                 true => None,
                 false => Some(self.scan_pack(number)?),
             };
@@ -583,11 +584,15 @@ impl Inner {
     /// Locates a blob in a sealed pack. Rebuilds the pack's table if it is missing or damaged.
     fn find_in_sealed_pack(&self, number: u64, digest: Digest) -> io::Result<Option<Extent>> {
         use io::ErrorKind::{InvalidData, NotFound};
+        if !self.may_contain(number, digest) {
+            return Ok(None);
+        }
         let path = self.path(&table::file_name(number));
         match table::find(&*self.disk, &path, number, digest) {
             Err(error) if matches!(error.kind(), InvalidData | NotFound) => {
                 tracing::warn!(path = %path.display(), %error, "rebuilding the table of a blob pack");
                 let contents = self.scan_pack(number)?;
+                locked(&self.filters).insert(number, PackFilter::new(&contents.extents));
                 if let Err(error) = self.disk.publish(&path, &table::encode(number, &contents.extents)) {
                     let error = Self::io_error("write", &path, &error);
                     tracing::warn!(%error, "cannot write the table of a blob pack; will retry");

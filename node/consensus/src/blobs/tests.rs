@@ -357,3 +357,22 @@ async fn a_scrub_makes_damaged_blobs_absent_until_they_are_copied_again() {
     put(&blobs, 60..120).await.unwrap();
     assert_eq!((absent(), missing(&blobs, 0..120)), (Vec::new(), Vec::new()));
 }
+
+#[tokio::test]
+async fn disk_reads_of_a_lookup_do_not_grow_with_the_number_of_packs() {
+    let disk = SimulatedDisk::default();
+    let blobs = open_store(&disk);
+    let reads = |number: u64| {
+        let before = disk.call_count(DiskCall::Read);
+        blobs.get(blob(number).0).unwrap();
+        disk.call_count(DiskCall::Read) - before
+    };
+    for numbers in [0..60, 60..600] {
+        put(&blobs, numbers).await.unwrap();
+        assert!(reads(1_000) > 0, "the first miss loads the filters");
+        assert_eq!([reads(1_001), reads(0)], [0, 3]);
+    }
+    assert!((1..=4 * 600).contains(&blobs.filter_bytes()));
+    blobs.remove(&(0..600).map(|number| blob(number).0).collect()).unwrap();
+    assert_eq!(blobs.filter_bytes(), 0);
+}

@@ -141,17 +141,23 @@ pub(super) async fn open(settings: Settings, connector: Connector) -> Result<Con
             stop,
             tasks,
             storage: Mutex::new(Some(LockedStorage {
-                log,
+                log: log.clone(),
                 _data_folder: data_folder,
             })),
         }),
     };
-    start_tasks(&consensus, &settings, batcher, leadership_tx);
+    start_tasks(&consensus, &settings, log, batcher, leadership_tx);
     Ok(consensus)
 }
 
 /// Spawns the background tasks, which run until shutdown.
-fn start_tasks(consensus: &Consensus, settings: &Settings, batcher: Batcher, leadership_tx: watch::Sender<Leadership>) {
+fn start_tasks(
+    consensus: &Consensus,
+    settings: &Settings,
+    log: LogStore,
+    batcher: Batcher,
+    leadership_tx: watch::Sender<Leadership>,
+) {
     let Inner {
         raft,
         replica,
@@ -170,7 +176,13 @@ fn start_tasks(consensus: &Consensus, settings: &Settings, batcher: Batcher, lea
             Ok(())
         });
     }
-    let purging = purge::run(raft.clone(), Arc::clone(replica), settings.keep_entries, stop.clone());
+    let purging = purge::run(
+        raft.clone(),
+        log,
+        Arc::clone(replica),
+        settings.keep_entries,
+        stop.clone(),
+    );
     spawn_critical(tasks, replica, "purging the Raft log", purging);
     let snapshotting = snapshotting::run(raft.clone(), Arc::clone(replica), settings.snapshot_every, stop.clone());
     spawn_critical(tasks, replica, "taking snapshots", snapshotting);

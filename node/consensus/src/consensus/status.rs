@@ -1,6 +1,7 @@
 //! Node status for monitoring.
 
 use std::collections::BTreeMap;
+use std::sync::PoisonError;
 use std::time::Duration;
 
 use openraft::Instant as _;
@@ -61,6 +62,19 @@ impl Consensus {
     /// Returns the latency of each commit stage, measured while this node was the leader.
     pub fn commit_stages(&self) -> CommitStages {
         self.proposer().appender.meters.read()
+    }
+
+    /// Returns the name and size in bytes of each cache that tracks its size.
+    pub fn cache_sizes(&self) -> Vec<(&'static str, usize)> {
+        let storage = self.inner.storage.lock().unwrap_or_else(PoisonError::into_inner);
+        vec![
+            (
+                "raft_log",
+                storage.as_ref().map_or(0, |storage| storage.log.cached_bytes()),
+            ),
+            ("decision_log", self.replica().decision_log.tail_bytes()),
+            ("reading_filters", self.readings().filter_bytes()),
+        ]
     }
 
     /// Returns this node's current status.

@@ -128,6 +128,11 @@ impl DecisionLog {
         self.tail().size()
     }
 
+    /// Returns the size of the leaves in memory.
+    pub(crate) fn tail_bytes(&self) -> usize {
+        self.tail().leaves.iter().map(|leaf| leaf.bytes.len()).sum()
+    }
+
     /// Returns the leaves after the last full bundle, for inclusion in a snapshot.
     pub(crate) fn unbundled_leaves(&self) -> Vec<Bytes> {
         let tail = self.tail();

@@ -42,7 +42,7 @@ pub(super) struct LogContents {
     slots: VecDeque<Slot>,
     /// Number of leading slots whose records have been evicted.
     evicted: usize,
-    cached_bytes: usize,
+    pub(super) cached_bytes: usize,
 }
 
 impl LogContents {
@@ -173,6 +173,16 @@ impl LogContents {
         }
     }
 
+    /// Returns the highest index that must be purged for the rest of the log to fit in `max_bytes`.
+    pub(super) fn last_index_beyond(&self, max_bytes: u64) -> Option<u64> {
+        let mut bytes = 0;
+        let slot = self.slots.iter().rfind(|slot| {
+            bytes += u64::from(slot.length);
+            bytes > max_bytes
+        });
+        slot.map(|slot| slot.id.index)
+    }
+
     /// Entries with `from <= index < to`.
     pub(super) fn range(&self, from: u64, to: u64) -> impl Iterator<Item = &Slot> {
         let first = self.slots.front().map_or(0, |slot| slot.id.index);
@@ -234,6 +244,16 @@ mod tests {
         assert_eq!(contents.cached_bytes, 30);
         assert_eq!(indexes(&contents, 0, 100), [13, 14, 15]);
         assert_eq!(contents.first_segment(), Some(2));
+    }
+
+    #[test]
+    fn size_limit_keeps_the_newest_entries_that_fit() {
+        let contents = log_with_entries(20);
+        let length = u64::from(contents.slots[0].length);
+        assert_eq!(
+            [0, 5 * length, 20 * length].map(|bytes| contents.last_index_beyond(bytes)),
+            [Some(19), Some(14), None]
+        );
     }
 
     #[test]

@@ -140,6 +140,23 @@ impl LogStore {
         self.inner.queue.folder.bytes()
     }
 
+    /// Returns the size of the entries that are cached in memory.
+    pub(crate) fn cached_bytes(&self) -> usize {
+        self.inner
+            .queue
+            .with_state(|state| state.contents.cached_bytes)
+            .unwrap_or(0)
+    }
+
+    /// Returns the highest index that must be purged for the rest of the log to fit in `max_bytes`. Returns `None` if
+    /// the log fits, or has failed.
+    pub(crate) fn last_index_beyond(&self, max_bytes: u64) -> Option<u64> {
+        self.inner
+            .queue
+            .with_state(|state| state.contents.last_index_beyond(max_bytes))
+            .ok()?
+    }
+
     /// Returns the last purged index and the last log index.
     pub(crate) fn index_bounds(&self) -> io::Result<(Option<u64>, Option<u64>)> {
         let bounds = |state: &mut QueueState| (state.contents.purged, state.contents.last_log_id());

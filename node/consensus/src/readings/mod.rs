@@ -103,6 +103,10 @@ impl ReadingStore {
         }))
     }
 
+    pub(crate) fn filter_bytes(&self) -> usize {
+        self.0.blobs.filter_bytes()
+    }
+
     /// Returns this node's replication status.
     pub(crate) fn replication_status(&self) -> ReadingReplicationStatus {
         self.0.status_tx.borrow().clone()

@@ -1,10 +1,12 @@
-//! Schedules snapshots after a configured number of Raft entries, deferring them up to a limit while the log is busy.
+//! Schedules snapshots after a configured number of entries, deferring them up to a limit while the log is busy.
 //!
 //! openraft's own policy would not defer. But a snapshot costs CPU and disk I/O in proportion to the ledger's open
 //! records, and all nodes take it at the same moment, which hurts most under heavy write load.
 //!
-//! If the last snapshot was large, the next one also waits until the log has grown by about as many bytes. With a fixed
-//! interval, the snapshot bytes written per log entry would grow with the ledger.
+//! Decision log entries count as well as Raft entries, because one Raft entry can hold dozens of commands to replay.
+//!
+//! If the last snapshot was large, the next one also waits for a proportional number of entries. With a fixed interval,
+//! the snapshot bytes written per log entry would grow with the ledger.
 
 use std::io;
 use std::sync::Arc;
@@ -24,8 +26,9 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 const MAX_DEFERRAL_FACTOR: u64 = 10;
 /// Deferral also ends after this many decision log entries, which limits replay after a restart to a few seconds.
 const MAX_REPLAY_ENTRIES: u64 = 500_000;
-/// Approximate size of a decision log entry on disk.
-const ENTRY_BYTES: u64 = 256;
+/// Loading this much of a snapshot takes roughly as long as replaying one decision log entry, so neither dominates a
+/// restart.
+const SNAPSHOT_BYTES_PER_ENTRY: u64 = 2048;
 /// A snapshot up to this size does not wait for the log to grow.
 const SMALL_SNAPSHOT_BYTES: u64 = 4 << 20;
 /// Delay before retrying a trigger that produced no snapshot. openraft ignores triggers until it has recorded the
@@ -53,7 +56,7 @@ pub(crate) async fn take(raft: &Raft, replica: &Replica) -> Result<(), ChangeErr
     }
 }
 
-/// Takes a snapshot whenever one is due, normally after `interval_entries` Raft entries.
+/// Takes a snapshot whenever one is due, normally after `interval_entries` entries.
 pub(crate) async fn run(
     raft: Raft,
     replica: Arc<Replica>,
@@ -117,8 +120,11 @@ async fn newest_snapshot_bytes(replica: &Replica) -> u64 {
 fn is_due(raft_entries: u64, log_entries: u64, interval_entries: u64, busy: bool, snapshot_bytes: u64) -> bool {
     let overdue =
         raft_entries >= interval_entries.saturating_mul(MAX_DEFERRAL_FACTOR) || log_entries >= MAX_REPLAY_ENTRIES;
-    let amortized = snapshot_bytes <= log_entries.saturating_mul(ENTRY_BYTES).max(SMALL_SNAPSHOT_BYTES);
-    raft_entries >= interval_entries && (overdue || (amortized && !busy))
+    let amortized = snapshot_bytes
+        <= log_entries
+            .saturating_mul(SNAPSHOT_BYTES_PER_ENTRY)
+            .max(SMALL_SNAPSHOT_BYTES);
+    raft_entries.max(log_entries) >= interval_entries && (overdue || (amortized && !busy))
 }
 
 #[cfg(test)]
@@ -133,15 +139,19 @@ mod tests {
         assert!(!is_due(999, MAX_REPLAY_ENTRIES - 1, 100, true, SMALL_SNAPSHOT_BYTES));
         assert!(is_due(1000, 1000, 100, true, SMALL_SNAPSHOT_BYTES));
         assert!(is_due(100, MAX_REPLAY_ENTRIES, 100, true, SMALL_SNAPSHOT_BYTES));
-        // A few Raft entries replay quickly, however large they are.
-        assert!(!is_due(99, MAX_REPLAY_ENTRIES, 100, false, SMALL_SNAPSHOT_BYTES));
+    }
+
+    #[test]
+    fn batched_commands_do_not_lengthen_the_replay() {
+        let interval = |batch| (1..).find(|entries| is_due(*entries / batch, *entries, 10_000, false, 0));
+        assert_eq!([1, 64].map(interval), [Some(10_000); 2]);
     }
 
     #[test]
     fn interval_grows_with_snapshot_size_up_to_a_limit() {
         let interval = |bytes| (1..).find(|entries| is_due(*entries, *entries, 10_000, false, bytes));
         assert_eq!(
-            [0, 4_000_000, 12_800_000, 500_000_000].map(interval),
+            [0, 20_000_000, 102_400_000, 500_000_000].map(interval),
             [10_000, 10_000, 50_000, 100_000].map(Some)
         );
         assert!(is_due(10_000, MAX_REPLAY_ENTRIES, 10_000, false, u64::MAX));

@@ -20,6 +20,7 @@ use crate::archive::Archive;
 use crate::backup;
 use crate::inference::Inference;
 use crate::telemetry::calls::RpcDurations;
+use crate::telemetry::memory::MemoryMetrics;
 use crate::telemetry::metric::MetricFamily;
 use crate::telemetry::port::PortMetrics;
 
@@ -28,6 +29,7 @@ pub(super) struct MetricSources {
     pub(super) core: Arc<Core>,
     pub(super) call_durations: RpcDurations,
     pub(super) port: PortMetrics,
+    pub(super) memory: MemoryMetrics,
     pub(super) webhooks: crate::webhooks::Webhooks,
     pub(super) inference: Inference,
     pub(super) archive: Option<Archive>,
@@ -40,6 +42,7 @@ impl MetricSources {
     /// Returns the current value of every metric.
     pub(super) fn collect(&self) -> Vec<MetricFamily> {
         let mut metrics = self.node_metrics();
+        metrics.extend(self.memory.metrics(&self.core.consensus));
         metrics.extend(self.certificate_metrics());
         metrics.extend(self.backup_metrics());
         metrics.extend(self.task_metrics());

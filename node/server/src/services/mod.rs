@@ -304,6 +304,7 @@ impl GrpcServices {
                 core: core(),
                 call_durations: deps.calls,
                 port: deps.counted,
+                memory: Default::default(),
                 webhooks: webhooks.clone(),
                 inference: deps.inference.clone(),
                 archive: deps.archive.clone(),

@@ -7,6 +7,7 @@
 //! | `recent` | the most recent log lines, for remote support |
 //! | `metric` | metric types and the Prometheus text format |
 //! | `calls` | call latency |
+//! | `memory` | the sizes of the ledger and the caches |
 //! | `port` | port metrics, counted from the decision log |
 //! | `trace`, `trace_export` | the trace of each inspection, built from the decision log |
 //! | `collector`, `otlp`, `exporter`, `environment` | OTLP export: queues, messages, transports, settings |
@@ -17,6 +18,7 @@ mod environment;
 mod exporter;
 pub mod line;
 pub(crate) mod logging;
+pub(crate) mod memory;
 pub mod metric;
 mod otlp;
 pub mod port;
