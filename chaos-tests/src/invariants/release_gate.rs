@@ -45,7 +45,7 @@ pub(super) fn check(log: &DecodedLog, replayed: &LogReplay) -> Violations {
                 // A hold carried over from an earlier visit also causes immediate selection. If the controls carried
                 // over with it already include a scan, the grounds may contain `Ground::Carried` without
                 // `Ground::Hold`.
-                let is_carried = |ground: &Ground| matches!(ground, Ground::Carried(_));
+                let is_carried = |ground: &Ground| matches!(ground, Ground::Carried(_) | Ground::CarriedSuspicion(_));
                 let carried = *stage != Stage::Released && selection.grounds.iter().any(is_carried);
                 if awaiting_gate_in.remove(&inspection) && selection.draw.is_some() && !on_hold && !carried {
                     let grounds = &selection.grounds;

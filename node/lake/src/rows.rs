@@ -392,7 +392,7 @@ fn ground_code(ground: &Ground) -> &'static str {
         Ground::Order(_) => "order",
         Ground::Manifest => "manifest",
         Ground::Referral(_) => "referral",
-        Ground::Carried(_) => "carried",
+        Ground::Carried(_) | Ground::CarriedSuspicion(_) => "carried",
     }
 }
 

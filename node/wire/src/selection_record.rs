@@ -153,7 +153,9 @@ fn describe(ledger: &Ledger, case: &Inspection, ground: &Ground) -> (&'static st
         ),
         Ground::Referral(channel) => ("referral", format!("An officer referred it for {}.", control(channel))),
         Ground::Order(entry) => ("order", format!("The list in log entry {} ordered a scan.", entry.0)),
-        Ground::Carried(no) => ("carried", format!("It inherits the open controls of {no}.")),
+        Ground::Carried(no) | Ground::CarriedSuspicion(no) => {
+            ("carried", format!("It inherits the open controls of {no}."))
+        }
     }
 }
 

@@ -382,7 +382,7 @@ fn ground_kinds(case: &Inspection) -> Vec<&'static str> {
             Ground::Random(_) => "random",
             Ground::Risk(_) | Ground::Manifest => "risk",
             Ground::Referral(_) => "referral",
-            Ground::Carried(_) => "carried",
+            Ground::Carried(_) | Ground::CarriedSuspicion(_) => "carried",
         };
         if !kinds.contains(&kind) {
             kinds.push(kind);

@@ -42,6 +42,19 @@ impl Ledger {
         }
     }
 
+    /// Returns the ground under which a visit inherits the controls of the visit `from`.
+    pub(super) fn carried_ground(&self, from: InspectionNo, selection: &Selection) -> Ground {
+        let is_only_scan = !selection.controls.review && !selection.controls.examine;
+        match self.is_rule_active(Rule::ScansAreWaived) && is_only_scan && !selection.is_routine() {
+            true => Ground::CarriedSuspicion(from),
+            false => Ground::Carried(from),
+        }
+    }
+
+    pub(super) fn is_scan_waivable(&self, case: &Inspection) -> bool {
+        self.is_rule_active(Rule::ScansAreWaived) && self.is_scan_waivable_ungated(case)
+    }
+
     pub(super) fn is_undeclared_export(&self, case: &Inspection) -> bool {
         self.is_rule_active(Rule::ExportsAwaitDeclaration) && self.is_undeclared_export_ungated(case)
     }

@@ -20,7 +20,7 @@ use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::{Policy, Tier};
 use crate::screening::ruling::PENDING_RULING_TTL_MS;
 use crate::screening::scan_waiver::{CONTAINERS_MAX, HOURS_MAX, ScanWaiver, WaivedScan, WaiverChange, WaiverTerms};
-use crate::screening::selection::Selection;
+use crate::screening::selection::{Ground, Selection};
 use crate::screening::visit::Agency;
 use crate::sensing::evidence::Modality;
 
@@ -168,6 +168,15 @@ impl Ledger {
         Ok(())
     }
 
+    /// Whether an existing list, or a waiver for the whole terminal, could replace the container's outstanding scan. A
+    /// referral prevents that, so it is recorded although the scan is already required.
+    pub(super) fn is_scan_waivable_ungated(&self, case: &Inspection) -> bool {
+        let is_listed = self.scan_waivers().any(|(_, waiver)| waiver.visits.contains(&case.no));
+        case.is_before_pass()
+            && !self.is_satisfied_by_scans(case)
+            && (is_listed || case.targeting.selection.as_deref().is_none_or(Selection::is_routine))
+    }
+
     fn cases_at(&self, terminal: &TerminalId) -> impl Iterator<Item = &Arc<Inspection>> {
         self.cases
             .iter_from(InspectionNo(0))
@@ -218,12 +227,21 @@ impl Ledger {
             return;
         }
         waivers.to_recheck.extend(event.subjects().inspections);
-        match (event, actor) {
+        match event {
             // The end of a waiver may be among the entries that the restore has lost.
-            (Event::Restored { .. }, _) => waivers.update_all(|waiver| waiver.end(now)),
-            // The officers who signed a list did not know of this referral.
-            (Event::Selected { inspection, .. }, Actor::External { .. }) => {
-                waivers.update_all(|waiver| waiver.visits.retain(|no| no != inspection));
+            Event::Restored { .. } => waivers.update_all(|waiver| waiver.end(now)),
+            Event::Selected {
+                inspection, selection, ..
+            } => {
+                let case = self.cases.get(*inspection);
+                let earlier = case.and_then(|case| case.targeting.selection.as_deref());
+                let is_new_suspicion = |ground: &Ground| {
+                    !ground.is_routine() && earlier.is_none_or(|earlier| !earlier.grounds.contains(ground))
+                };
+                // The officers who signed a list did not know of this referral or suspicion.
+                if matches!(actor, Actor::External { .. }) || selection.grounds.iter().any(is_new_suspicion) {
+                    waivers.update_all(|waiver| waiver.visits.retain(|no| no != inspection));
+                }
             }
             _ => {}
         }

@@ -155,12 +155,15 @@ pub enum Ground {
     Tie,
     /// The office's list in this log entry ordered a scan.
     Order(EntryNo),
+    /// Like [`Self::Carried`], for a scan that was ordered on a suspicion, such as by a rule or a referral. From
+    /// cluster version 7.
+    CarriedSuspicion(InspectionNo),
 }
 
 canonical!(enum Ground {
     1 => Everything, 2 => Rule(rule), 3 => RuleUnknown(rule), 4 => List(hit), 5 => Unscreened, 6 => Hold,
     7 => Random(channel), 8 => Risk(channel), 9 => Budget, 10 => Manifest, 11 => Referral(channel), 12 => Carried(inspection),
-    13 => NotChecked(partner), 14 => Tie, 15 => Order(entry)
+    13 => NotChecked(partner), 14 => Tie, 15 => Order(entry), 16 => CarriedSuspicion(inspection)
 });
 
 /// How a scan or an examination counts against the budget.

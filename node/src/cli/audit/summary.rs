@@ -256,7 +256,7 @@ fn selection_fields(case: &Case, selection: &Selection) -> Vec<(&'static str, St
         Ground::Budget => "among the highest risks within the scan budget".to_owned(),
         Ground::Manifest => "a finding about its documents".to_owned(),
         Ground::Referral(channel) => format!("referred by an officer for {}", channel.as_str()),
-        Ground::Carried(number) => format!("inherits the open controls of {number}"),
+        Ground::Carried(number) | Ground::CarriedSuspicion(number) => format!("inherits the open controls of {number}"),
     });
     let draw = selection.draw.as_ref();
     let probability = format!(

@@ -190,7 +190,7 @@ fn encode_ground(ground: &Ground) -> pb_event::Ground {
         Ground::Order(_) => "order",
         Ground::Manifest => "manifest",
         Ground::Referral(_) => "referral",
-        Ground::Carried(_) => "carried",
+        Ground::Carried(_) | Ground::CarriedSuspicion(_) => "carried",
         Ground::NotChecked(_) => "not_checked",
     };
     let mut encoded = pb_event::Ground {
@@ -208,7 +208,7 @@ fn encode_ground(ground: &Ground) -> pb_event::Ground {
         }
         Ground::NotChecked(partner) => encoded.list = Some(partner.to_string()),
         Ground::Order(entry) => encoded.order_entry = Some(entry.0),
-        Ground::Carried(inspection) => encoded.carried_from = Some(inspection.0),
+        Ground::Carried(inspection) | Ground::CarriedSuspicion(inspection) => encoded.carried_from = Some(inspection.0),
         Ground::Everything | Ground::Unscreened | Ground::Hold | Ground::Budget | Ground::Tie | Ground::Manifest => {}
     }
     encoded

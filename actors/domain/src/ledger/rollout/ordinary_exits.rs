@@ -101,13 +101,17 @@ impl Ledger {
 impl Selection {
     /// Whether this asks for at most a scan, and for no reason that is a suspicion.
     pub(in crate::ledger) fn is_routine(&self) -> bool {
+        !self.controls.review && !self.controls.examine && self.grounds.iter().all(Ground::is_routine)
+    }
+}
+
+impl Ground {
+    /// Whether this is no suspicion.
+    pub(in crate::ledger) fn is_routine(&self) -> bool {
         use Ground::{Budget, Carried, Everything, NotChecked, Order, Random, Tie};
-        let is_routine_ground = |ground: &Ground| {
-            matches!(
-                ground,
-                Everything | Order(_) | Budget | Tie | Random(_) | Carried(_) | NotChecked(_)
-            )
-        };
-        !self.controls.review && !self.controls.examine && self.grounds.iter().all(is_routine_ground)
+        matches!(
+            self,
+            Everything | Order(_) | Budget | Tie | Random(_) | Carried(_) | NotChecked(_)
+        )
     }
 }

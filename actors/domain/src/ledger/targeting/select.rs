@@ -41,7 +41,7 @@ impl Draft {
         }
         if !matches!(
             ground,
-            Ground::Random(_) | Ground::Budget | Ground::Tie | Ground::Carried(_)
+            Ground::Random(_) | Ground::Budget | Ground::Tie | Ground::Carried(_) | Ground::CarriedSuspicion(_)
         ) {
             self.set_full_probability(controls);
         }
@@ -201,8 +201,9 @@ impl Ledger {
         }
         let (digest, policy) = self.require_policy()?;
         let mut draft = self.start_draft(case, digest, policy);
+        let is_scan_due = draft.selection.controls.scan && case.waived_scan().is_none();
         let already_required = match channel {
-            Channel::Scan => draft.selection.controls.scan && case.waived_scan().is_none(),
+            Channel::Scan => is_scan_due && !self.is_scan_waivable(case),
             _ => case.targeting.examination_due,
         };
         if already_required {
@@ -214,7 +215,7 @@ impl Ledger {
             draft.selection.grounds.push(Ground::Referral(channel));
         }
         draft.require(&Controls::for_channel(channel));
-        if channel == Channel::Scan {
+        if channel == Channel::Scan && !is_scan_due {
             draft.selection.scan_ppm = CERTAIN_PPM;
         }
         Decision::event(self.selected_event(case, policy, draft, reason))
@@ -280,7 +281,7 @@ impl Ledger {
 
     fn inherit_selection(&self, draft: &mut Draft, from: InspectionNo, selection: &Selection) {
         if selection.channel() > Channel::Release {
-            draft.add(Ground::Carried(from), &selection.controls);
+            draft.add(self.carried_ground(from, selection), &selection.controls);
         }
         // Inherit watch list hits. Otherwise re-announcing under another name would reduce a hit to a check that one
         // officer can close.

@@ -271,6 +271,63 @@ fn a_rule_yields_only_to_a_list_and_an_order_reports_the_waiver() {
 }
 
 #[test]
+fn a_referral_counts_although_the_scan_is_already_required() {
+    for selection in [None, Some(full_budget())] {
+        for listed in [&[][..], &[CONTAINER]] {
+            let mut site = site_with(Transport::Files, selection.clone());
+            let waiver = propose(&mut site, listed);
+            site.refer(CONTAINER, Channel::Scan).unwrap();
+            sign(&mut site, "ben", Confirm(waiver)).unwrap();
+            assert_eq!(release_blockers(&site, CONTAINER), [Blocker::Scan]);
+            site.assert_consistent();
+            assert_eq!(verify_by_replay(&site.leaves), Ok(()));
+        }
+    }
+}
+
+fn declare_from(site: &mut Site, container: &str, country: &str) {
+    let manifest = Manifest {
+        dispatch_country: country.into(),
+        ..cuscar("N", "090111", 12)
+    };
+    site.declare(container, manifest);
+}
+
+#[test]
+fn a_list_does_not_cover_a_rule_that_matches_after_its_signatures() {
+    let mut site = site_with(Transport::Files, Some(full_budget()));
+    let targeted = "TSTU1000003";
+    declare_from(&mut site, targeted, "DE");
+    waive(&mut site, &[targeted]);
+    assert!(site.may_leave(targeted));
+    site.add_rule("DE", Channel::Scan).unwrap();
+    site.select(targeted, Default::default());
+    assert_eq!(release_blockers(&site, targeted), [Blocker::Scan]);
+    site.assert_consistent();
+}
+
+#[test]
+fn announcing_again_turns_neither_a_rule_nor_a_referral_into_routine() {
+    let mut site = site_with(Transport::Files, Some(full_budget()));
+    site.add_rule("DE", Channel::Scan).unwrap();
+    let (targeted, referred, ordinary) = ("TSTU1000003", CONTAINER, OTHER_CONTAINER);
+    declare_from(&mut site, targeted, "DE");
+    site.refer(referred, Channel::Scan).unwrap();
+    site.declare_default_cargo(ordinary);
+    for _ in 0..2 {
+        for container in [targeted, referred, ordinary] {
+            site.withdraw(container).unwrap();
+            site.declare_default_cargo(container);
+        }
+    }
+    waive(&mut site, &[]);
+    assert_eq!(release_blockers(&site, targeted), [Blocker::Scan]);
+    assert_eq!(release_blockers(&site, referred), [Blocker::Scan]);
+    assert!(site.may_leave(ordinary));
+    site.assert_consistent();
+}
+
+#[test]
 fn lapsed_rejected_and_invalid_proposals_release_nothing() {
     use RefusalReason::{InvalidArgument, TooMany, UnknownContainer, WrongStage};
     let mut site = site();
