@@ -59,11 +59,14 @@ impl Reader {
                 read_grants.push(grant);
             }
         }
+        let status_only = read_grants
+            .iter()
+            .all(|grant| matches!(grant.role, Role::System | Role::Clerk | Role::Guard));
+        // A guard's terminals must not widen a role that reads findings.
+        read_grants.retain(|grant| status_only || grant.role != Role::Guard);
         Self {
             audience: Audience::Logistics,
-            status_only: read_grants
-                .iter()
-                .all(|grant| matches!(grant.role, Role::System | Role::Clerk | Role::Guard)),
+            status_only,
             terminals: read_grants.iter().map(|grant| grant.terminal.clone()).collect(),
         }
     }

@@ -305,3 +305,13 @@ fn a_gate_can_tell_an_observed_container_from_a_released_one_and_sees_no_placeho
         assert_eq!(action(&frozen), expected.map(|_| Action::Wait));
     }
 }
+
+#[test]
+fn a_guards_terminals_do_not_widen_a_role_that_reads_findings() {
+    let observer = (Role::Observer, Some("T1"));
+    assert_eq!(reader(&[observer, (Role::Guard, None)]), reader(&[observer]));
+    assert_eq!(
+        reader(&[(Role::Clerk, Some("T1")), (Role::Guard, None)]).terminals(),
+        None
+    );
+}
