@@ -16,6 +16,7 @@ use tokio::time::Instant;
 use tracing::debug;
 
 use crate::block_in_place::block_in_place_if;
+use crate::command_stream::IN_FLIGHT_MAX;
 use crate::runner::{ActorBehaviour, ActorContext, ExitReason};
 
 /// Lanes with an older load report receive no assignments.
@@ -202,6 +203,8 @@ impl SchedulerActor {
                     .is_some_and(|case| case.terminal == self.terminal && !ledger.awaits_selection(case))
             })
             .filter(|inspection_no| !pending.contains(&SchedulerCommandTag::Enqueue(*inspection_no)))
+            // A whole vessel can be due at once, and each applied command wakes this actor.
+            .take(IN_FLIGHT_MAX.saturating_sub(pending.len()))
             .collect();
         for inspection in due {
             if !self.context.submit(

@@ -31,6 +31,7 @@ pub struct Path {
 struct Step {
     at_any_depth: bool,
     name: String,
+    has_wildcard: bool,
     predicates: Vec<Predicate>,
 }
 
@@ -77,6 +78,7 @@ impl TryFrom<String> for Path {
             steps.push(Step {
                 at_any_depth,
                 name: name.to_owned(),
+                has_wildcard: name.contains('*'),
                 predicates,
             });
         }
@@ -98,10 +100,11 @@ impl Step {
                 None => predicate.child == "." || child.is_some(),
             }
         };
-        let is_attribute = node.name.starts_with('@');
-        is_attribute == self.name.starts_with('@')
-            && glob_matches(&self.name, &node.name)
-            && self.predicates.iter().all(is_satisfied)
+        let name_matches = match self.has_wildcard {
+            true => node.name.starts_with('@') == self.name.starts_with('@') && glob_matches(&self.name, &node.name),
+            false => self.name.eq_ignore_ascii_case(&node.name),
+        };
+        name_matches && self.predicates.iter().all(is_satisfied)
     }
 }
 
@@ -145,22 +148,19 @@ impl Path {
     }
 
     /// Collects matches, visiting each node once. `active_steps` holds the indices of the steps that a child of `node`
-    /// may match.
+    /// may match, in ascending order.
     fn walk<'a>(&self, node: &'a Node, active_steps: &[usize], found: &mut Vec<&'a Node>) {
+        let mut next_steps = Vec::new();
         for child in &node.children {
-            let steps_after_match = active_steps
-                .iter()
-                .filter(|step| self.steps[**step].matches_node(child))
-                .map(|step| step + 1);
-            let mut next_steps = Vec::from_iter(
-                steps_after_match.chain(
-                    active_steps
-                        .iter()
-                        .copied()
-                        .filter(|step| self.steps[*step].at_any_depth),
-                ),
-            );
-            next_steps.sort_unstable();
+            next_steps.clear();
+            for &step in active_steps {
+                if self.steps[step].at_any_depth {
+                    next_steps.push(step);
+                }
+                if self.steps[step].matches_node(child) {
+                    next_steps.push(step + 1);
+                }
+            }
             next_steps.dedup();
             if next_steps.pop_if(|step| *step == self.steps.len()).is_some() {
                 found.push(child);

@@ -5,16 +5,28 @@
 
 use std::fmt;
 
-use curve25519_dalek::EdwardsPoint;
+use curve25519_dalek::edwards::CompressedEdwardsY;
+use curve25519_dalek::traits::VartimeMultiscalarMul as _;
+use curve25519_dalek::{EdwardsPoint, Scalar};
 use sha2::{Digest as _, Sha512};
-use vrf_rfc9381::ec::edwards25519::EdVrfProof;
-use vrf_rfc9381::ec::edwards25519::tai::{EdVrfEdwards25519TaiPublicKey, EdVrfEdwards25519TaiSecretKey};
-use vrf_rfc9381::{Proof as _, Prover as _, Verifier as _};
+use vrf_rfc9381::ec::edwards25519::tai::EdVrfEdwards25519TaiSecretKey;
+use vrf_rfc9381::{Proof as _, Prover as _};
 
 use super::{CERTAIN_PPM, Channel, SelectionPolicy};
 use crate::base::codec::canonical;
 use crate::base::id::InspectionNo;
 use crate::freight::equipment::EquipmentId;
+
+/// The `suite_string` of RFC 9381, section 5.5.
+const SUITE: u8 = 3;
+
+/// The domain separators of the RFC's hashes.
+#[derive(Clone, Copy)]
+enum HashPurpose {
+    EncodeToCurve = 1,
+    Challenge = 2,
+    Output = 3,
+}
 
 /// A public key.
 pub type PublicKey = [u8; 32];
@@ -52,7 +64,7 @@ impl SecretKey {
 
 /// Returns whether `key` is a valid public key that is not of small order.
 pub fn is_public_key(key: &PublicKey) -> bool {
-    EdVrfEdwards25519TaiPublicKey::from_slice(key).is_ok()
+    large_order_point(key).is_some()
 }
 
 /// Returns the VRF input for a visit (`alpha` in RFC 9381). Amending the container's documents cannot change it.
@@ -61,15 +73,44 @@ pub fn input(equipment: &EquipmentId, visit: InspectionNo) -> Vec<u8> {
 }
 
 /// Verifies the proof and returns the VRF output (`beta` in RFC 9381).
+///
+/// Follows section 5.3. Every replica verifies every draw, and all operands are public, so this uses variable-time
+/// arithmetic, which the library does not offer.
 pub fn verify(key: &PublicKey, input: &[u8], proof: &Proof) -> Option<[u8; 64]> {
-    let decoded = EdVrfProof::decode_pi(proof).ok()?;
-    // Section 5.4.4 of the RFC requires rejecting a proof whose scalar is not below the group order. The library
-    // reduces the scalar instead, so detect that case by encoding the proof again.
-    if decoded.encode_to_pi() != proof {
-        return None;
-    }
-    let key = EdVrfEdwards25519TaiPublicKey::from_slice(key).ok()?;
-    key.verify(input, decoded).ok().map(Into::into)
+    let (encoded_gamma, challenge) = (CompressedEdwardsY(*proof.first_chunk()?), &proof[32..48]);
+    let c = Scalar::from(u128::from_le_bytes(challenge.try_into().ok()?));
+    let s = Option::<Scalar>::from(Scalar::from_canonical_bytes(*proof.last_chunk()?))?;
+    let (y, gamma, h) = (
+        large_order_point(key)?,
+        encoded_gamma.decompress()?,
+        encode_to_curve(key, input)?,
+    );
+    // Negating `c` instead of the points would give another result for a point outside the prime-order subgroup.
+    let u = EdwardsPoint::vartime_double_scalar_mul_basepoint(&c, &-y, &s);
+    let v = EdwardsPoint::vartime_multiscalar_mul([s, c], [h, -gamma]);
+    let [y, h, gamma, u, v, output] = EdwardsPoint::compress_batch(&[y, h, gamma, u, v, gamma.mul_by_cofactor()]);
+    let expected = hash(HashPurpose::Challenge, &[&y.0, &h.0, &gamma.0, &u.0, &v.0]);
+    (gamma == encoded_gamma && expected.starts_with(challenge)).then(|| hash(HashPurpose::Output, &[&output.0]))
+}
+
+/// Hashes `input` to a point by try-and-increment (section 5.4.1.1).
+fn encode_to_curve(key: &PublicKey, input: &[u8]) -> Option<EdwardsPoint> {
+    (0..u8::MAX).find_map(|counter| {
+        let candidate = hash(HashPurpose::EncodeToCurve, &[key, input, &[counter]]);
+        Some(large_order_point(candidate.first_chunk()?)?.mul_by_cofactor())
+    })
+}
+
+fn large_order_point(bytes: &[u8; 32]) -> Option<EdwardsPoint> {
+    CompressedEdwardsY(*bytes)
+        .decompress()
+        .filter(|point| !point.is_small_order())
+}
+
+fn hash(purpose: HashPurpose, parts: &[&[u8]]) -> [u8; 64] {
+    let mut hasher = Sha512::new_with_prefix([SUITE, purpose as u8]);
+    parts.iter().for_each(|part| hasher.update(part));
+    hasher.chain_update([0]).finalize().into()
 }
 
 /// The draw of one visit.
@@ -123,6 +164,11 @@ pub use self::sampled_channel as sample;
 
 #[cfg(test)]
 mod tests {
+    use curve25519_dalek::constants::EIGHT_TORSION;
+    use vrf_rfc9381::Verifier as _;
+    use vrf_rfc9381::ec::edwards25519::EdVrfProof;
+    use vrf_rfc9381::ec::edwards25519::tai::EdVrfEdwards25519TaiPublicKey;
+
     use super::*;
 
     fn bytes<const N: usize>(text: &str) -> [u8; N] {
@@ -160,5 +206,62 @@ mod tests {
             [*byte, carry] = (u16::from(*byte) + u16::from(add) + u16::from(carry)).to_le_bytes();
         }
         assert_eq!(verify(&secret.public(), b"input", &proof), None);
+    }
+
+    /// Verifies a proof, and compares the result with that of the library, which releases up to 0.6.0 use.
+    fn verify_with_both(key: &PublicKey, input: &[u8], proof: &Proof) -> bool {
+        let decoded = EdVrfProof::decode_pi(proof)
+            .ok()
+            .filter(|decoded| decoded.encode_to_pi() == proof);
+        let expected: Option<[u8; 64]> = decoded
+            .zip(EdVrfEdwards25519TaiPublicKey::from_slice(key).ok())
+            .and_then(|(decoded, key)| key.verify(input, decoded).ok().map(Into::into));
+        assert_eq!(verify(key, input, proof), expected);
+        expected.is_some()
+    }
+
+    #[test]
+    fn a_change_to_any_bit_of_the_proof_or_key_is_refused() {
+        for bit in 0..640_usize {
+            let (secret, input) = (SecretKey([bit.to_le_bytes()[0]; 32]), bit.to_le_bytes());
+            let (key, proof) = (secret.public(), secret.prove(&input));
+            assert!(verify_with_both(&key, &input, &proof));
+            let (mut other_key, mut other_proof) = (key, proof);
+            other_key[bit / 8 % 32] ^= 1 << (bit % 8);
+            other_proof[bit / 8] ^= 1 << (bit % 8);
+            assert!(!verify_with_both(&other_key, &input, &proof));
+            assert!(!verify_with_both(&key, &input, &other_proof));
+        }
+    }
+
+    #[test]
+    fn points_outside_the_subgroup_are_judged_as_by_earlier_releases() {
+        // The secret 0 gives the keys of small order.
+        for (x, is_ever_valid) in [(Scalar::ZERO, false), (Scalar::from(77_u8), true)] {
+            let mut valid_count = 0;
+            for index in 1..64 {
+                let (y, k) = (
+                    EdwardsPoint::mul_base(&x) + EIGHT_TORSION[index / 8],
+                    Scalar::from(5_u8),
+                );
+                let key = y.compress().0;
+                let h = encode_to_curve(&key, b"").unwrap();
+                let points = [
+                    y,
+                    h,
+                    x * h + EIGHT_TORSION[index % 8],
+                    EdwardsPoint::mul_base(&k),
+                    k * h,
+                ]
+                .map(|point| point.compress().0);
+                let challenge: [u8; 16] = *hash(HashPurpose::Challenge, &[points.as_flattened()])
+                    .first_chunk()
+                    .unwrap();
+                let s = k + Scalar::from(u128::from_le_bytes(challenge)) * x;
+                let proof = [&points[2][..], &challenge, s.as_bytes()].concat();
+                valid_count += u32::from(verify_with_both(&key, b"", &proof.try_into().unwrap()));
+            }
+            assert_eq!(valid_count > 0, is_ever_valid);
+        }
     }
 }
