@@ -2,6 +2,7 @@
 
 pub mod backoff;
 pub mod codec;
+pub(crate) mod compression;
 #[macro_use]
 pub mod detail;
 pub mod finding;

@@ -2,8 +2,9 @@
 //! example, while version 1 is active, even the first release can read the snapshots.
 //!
 //! Each `Rule` is a feature gate that is active from some cluster version. A feature's state is encoded only if its
-//! gate is active. `put` (encode) and `take` (decode) must handle the sections in the same order.
+//! gate is active. `put_parts` (encode) and `take` (decode) must handle the sections in the same order.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use imbl::OrdMap;
@@ -33,172 +34,224 @@ const FORMAT_V1: u8 = 6;
 /// it can fail early. Later versions append their fields at the end.
 const FORMAT_VERSIONED: u8 = 7;
 
-impl Canonical for Ledger {
-    fn put(&self, out: &mut Vec<u8>) {
+/// A snapshot's output, which records the part of the ledger that each byte belongs to.
+struct PartWriter<'a> {
+    bytes: &'a mut Vec<u8>,
+    starts: Vec<(&'static str, usize)>,
+}
+
+impl PartWriter<'_> {
+    fn part(&mut self, name: &'static str) -> &mut Vec<u8> {
+        self.starts.push((name, self.bytes.len()));
+        self.bytes
+    }
+}
+
+impl Ledger {
+    /// Returns the number of items in each part that depends on the traffic, in O(1).
+    pub fn memory_parts(&self) -> Vec<(&'static str, usize)> {
+        vec![
+            ("bills", self.reconciliation.bills.entry_count()),
+            ("ended_visits", self.history.record_count()),
+            ("open_visits", self.cases.len()),
+            ("request_ids", self.tombstones.len()),
+            ("responses", self.response_cache.len()),
+            ("scans", self.scans.slot_count()),
+        ]
+    }
+
+    /// Returns the snapshot's bytes by part, sorted by name. Costs as much as encoding the ledger.
+    pub fn snapshot_sizes(&self) -> Vec<(&'static str, usize)> {
+        let mut out = PartWriter {
+            bytes: &mut Vec::new(),
+            starts: Vec::new(),
+        };
+        self.put_parts(&mut out);
+        let (mut sizes, mut end) = (BTreeMap::new(), out.bytes.len());
+        for (name, start) in out.starts.into_iter().rev() {
+            *sizes.entry(name).or_default() += end - start;
+            end = start;
+        }
+        Vec::from_iter(sizes)
+    }
+
+    fn put_parts(&self, out: &mut PartWriter<'_>) {
         let version = Version::from_number(self.version).filter(|version| *version > Version::V1);
         match version {
-            None => out.push(FORMAT_V1),
+            None => out.part("other").push(FORMAT_V1),
             Some(version) => {
-                out.push(FORMAT_VERSIONED);
-                version.put(out);
+                out.part("other").push(FORMAT_VERSIONED);
+                version.put(out.part("other"));
             }
         }
-        self.cluster.put(out);
+        self.cluster.put(out.part("other"));
         if version.is_none() {
-            self.version.put(out);
+            self.version.put(out.part("other"));
         }
-        self.command_no.put(out);
-        self.now.put(out);
-        self.log.put(out);
-        self.fenced_command_count.put(out);
-        self.policies.put(out);
-        self.policy.put(out);
-        self.models.put(out);
-        self.activations.put(out);
-        self.cases.put(out);
-        self.closed_count.put(out);
-        self.legacy_parties.put(out);
-        self.lanes.put(out);
-        self.nodes.put(out);
-        self.placements.put(out);
-        self.sequences.put(out);
-        self.device_marks.put(out);
-        self.response_cache.put(out);
-        self.response_expiry_queue.put(out);
-        self.tombstones.put(out);
-        self.roster.put(out);
-        self.former_cluster.put(out);
-        self.drift_charts.put(out);
+        self.command_no.put(out.part("other"));
+        self.now.put(out.part("other"));
+        self.log.put(out.part("other"));
+        self.fenced_command_count.put(out.part("other"));
+        self.policies.put(out.part("policies"));
+        self.policy.put(out.part("policies"));
+        self.models.put(out.part("policies"));
+        self.activations.put(out.part("policies"));
+        self.cases.put(out.part("open_visits"));
+        self.closed_count.put(out.part("other"));
+        self.legacy_parties.put(out.part("open_visits"));
+        self.lanes.put(out.part("other"));
+        self.nodes.put(out.part("other"));
+        self.placements.put(out.part("other"));
+        self.sequences.put(out.part("actor_outcomes"));
+        self.device_marks.put(out.part("other"));
+        self.response_cache.put(out.part("responses"));
+        self.response_expiry_queue.put(out.part("responses"));
+        self.tombstones.put(out.part("request_ids"));
+        self.roster.put(out.part("other"));
+        self.former_cluster.put(out.part("other"));
+        self.drift_charts.put(out.part("other"));
         if self.is_rule_active(Rule::DeclarationsAreJudged) {
-            self.cases.put_declarations(out);
+            self.cases.put_declarations(out.part("open_visits"));
         }
         if self.is_rule_active(Rule::AlarmsStand) {
-            self.alarms.put(out);
-            self.departures.put(out);
+            self.alarms.put(out.part("alarms"));
+            self.departures.put(out.part("ended_visits"));
         }
         if self.is_rule_active(Rule::ReadingsHaveRules) {
-            self.retention.put(out);
-            self.deletion_cursors.put(out);
+            self.retention.put(out.part("other"));
+            self.deletion_cursors.put(out.part("other"));
         }
         if self.is_rule_active(Rule::AccessIsGranted) {
-            self.grants.put(out);
+            self.grants.put(out.part("other"));
         }
         if self.is_rule_active(Rule::PeopleLogIn) {
-            self.sessions.put(out);
+            self.sessions.put(out.part("other"));
         }
         if self.is_rule_active(Rule::OfficersConfirm) {
-            self.cases.put_ruling_states(out);
-            self.sealed_rulings.put(out);
+            self.cases.put_ruling_states(out.part("open_visits"));
+            self.sealed_rulings.put(out.part("open_visits"));
         }
         if self.is_rule_active(Rule::LanesChange) {
-            self.lane_switch_entries.put(out);
+            self.lane_switch_entries.put(out.part("other"));
         }
         if self.is_rule_active(Rule::LooksAgain) {
-            self.cases.put_rescans(out);
+            self.cases.put_rescans(out.part("open_visits"));
         }
         if self.is_rule_active(Rule::PortsPractise) {
-            self.drills.put(out);
+            self.drills.put(out.part("other"));
         }
         if self.is_rule_active(Rule::VersionOnRecord) {
-            self.version_activation.put(out);
+            self.version_activation.put(out.part("other"));
         }
         if self.is_rule_active(Rule::AccountsAreBound) {
-            self.accounts.put(out);
+            self.accounts.put(out.part("other"));
         }
         if self.is_rule_active(Rule::FourEyesAreIndependent) {
-            self.origins.put(out);
+            self.origins.put(out.part("other"));
         }
         if self.is_rule_active(Rule::RemovalsAreAuthorized) {
-            self.authorized_removals.put(out);
+            self.authorized_removals.put(out.part("open_visits"));
         }
         if self.is_rule_active(Rule::CopiesSpanZones) {
-            self.zones.put(out);
-            self.replication_factor.put(out);
+            self.zones.put(out.part("other"));
+            self.replication_factor.put(out.part("other"));
         }
         if self.is_rule_active(Rule::ContainersAreSelected) {
-            self.cases.put_targeting(out);
-            self.targeting.put(out);
-            self.safety_instruction.put(out);
-            self.sharing.put(out);
+            self.cases.put_targeting(out.part("open_visits"));
+            self.targeting.put(out.part("targeting"));
+            self.safety_instruction.put(out.part("other"));
+            self.sharing.put(out.part("targeting"));
         }
         if self.is_rule_active(Rule::PoliciesAreRolledOut) {
-            self.cases.put_rollout(out);
-            self.rollout.put(out);
+            self.cases.put_rollout(out.part("open_visits"));
+            self.rollout.put(out.part("policies"));
         }
         if self.is_rule_active(Rule::CheckpointsAreSigned) {
-            self.log_keys.put(out);
+            self.log_keys.put(out.part("other"));
         }
         if self.is_rule_active(Rule::WebhooksAreDelivered) {
-            self.webhooks.put(out);
+            self.webhooks.put(out.part("other"));
         }
         if self.is_rule_active(Rule::VisitsAreTracked) {
-            self.cases.put_visits(out);
-            self.agency_holds.put(out);
-            self.history.put(out);
+            self.cases.put_visits(out.part("open_visits"));
+            self.agency_holds.put(out.part("holds"));
+            self.history.put(out.part("ended_visits"));
         }
         if self.is_rule_active(Rule::StandbysNeverVote) {
-            self.standbys.put(out);
+            self.standbys.put(out.part("other"));
         }
         if self.is_rule_active(Rule::ScansAreRecorded) {
-            self.cases.put_scans(out);
-            self.scans.put(out);
+            self.cases.put_scans(out.part("open_visits"));
+            self.scans.put(out.part("scans"));
         }
         if self.is_rule_active(Rule::ReportsAreReconciled) {
-            self.cases.put_reports(out);
-            self.reconciliation.put(out);
-            self.agency_holds.earlier_finds.put(out);
+            self.cases.put_reports(out.part("open_visits"));
+            self.reconciliation.put(out.part("reports"));
+            self.agency_holds.earlier_finds.put(out.part("holds"));
         }
         if self.is_rule_active(Rule::RestoresFreeze) {
-            self.recovery.put(out);
+            self.recovery.put(out.part("other"));
             if let Some(recovery) = self
                 .recovery()
                 .filter(|_| self.is_rule_active(Rule::RecoveryCoversScans))
             {
-                recovery.checks.put(out);
+                recovery.checks.put(out.part("other"));
             }
         }
         if self.is_rule_active(Rule::ImagesAreReviewed) {
-            self.cases.put_image_reviews(out);
-            self.image_reviews.put(out);
+            self.cases.put_image_reviews(out.part("open_visits"));
+            self.image_reviews.put(out.part("image_reviews"));
         }
         if self.is_rule_active(Rule::AccountsAreLocal) {
-            self.users.put(out);
+            self.users.put(out.part("other"));
         }
         if self.is_rule_active(Rule::ReleasesCoverOneLoad) {
-            self.reconciliation.releases.put(out);
+            self.reconciliation.releases.put(out.part("open_visits"));
         }
         if self.is_rule_active(Rule::WorkersRunJobs) {
-            self.jobs.put(out);
+            self.jobs.put(out.part("other"));
         }
         if self.is_rule_active(Rule::ScannersBelongToLanes) {
-            self.scans.put_installations(out);
-            self.cases.put_lane_work(out);
+            self.scans.put_installations(out.part("scans"));
+            self.cases.put_lane_work(out.part("open_visits"));
         }
         if self.is_rule_active(Rule::ReleasesListChecks) {
-            self.missed_checks.put(out);
+            self.missed_checks.put(out.part("other"));
         }
         if self.is_rule_active(Rule::PassesFollowVehicles) {
-            self.scans.traffic.put_vehicles(out);
+            self.scans.traffic.put_vehicles(out.part("scans"));
         }
         if self.is_rule_active(Rule::ScansAreWaived) {
-            self.scan_waivers.put(out);
+            self.scan_waivers.put(out.part("targeting"));
         }
         if self.is_rule_active(Rule::ColumnsAreRemembered) {
-            self.column_choices.put(out);
+            self.column_choices.put(out.part("other"));
         }
         if self.is_rule_active(Rule::ListsOrderScans) {
-            self.scan_orders.put(out);
-            self.undeclared_exits.put(out);
+            self.scan_orders.put(out.part("targeting"));
+            self.undeclared_exits.put(out.part("ended_visits"));
         }
         if self.is_rule_active(Rule::UrgentAlarmsAreMailed) {
-            self.mail.put(out);
+            self.mail.put(out.part("other"));
         }
         if self.is_rule_active(Rule::OfficesHaveNames) {
-            self.office_name.put(out);
+            self.office_name.put(out.part("other"));
         }
         if self.is_rule_active(Rule::BillsSpanContainers) {
-            self.reconciliation.bills.put(out);
+            self.reconciliation.bills.put(out.part("bills"));
         }
+        if self.is_rule_active(Rule::HistoryIsCompressed) {
+            self.history.dictionaries.put(out.part("ended_visits"));
+        }
+    }
+}
+
+impl Canonical for Ledger {
+    fn put(&self, bytes: &mut Vec<u8>) {
+        self.put_parts(&mut PartWriter {
+            bytes,
+            starts: Vec::new(),
+        });
     }
 
     fn take(reader: &mut Reader<'_>) -> Result<Self, CodecError> {
@@ -417,6 +470,10 @@ impl Canonical for Ledger {
         }
         if ledger.is_rule_active(Rule::BillsSpanContainers) {
             ledger.reconciliation.bills = Canonical::take(reader)?;
+            ledger.reconciliation.bills.rebuild_visit_index();
+        }
+        if ledger.is_rule_active(Rule::HistoryIsCompressed) {
+            ledger.history.dictionaries = Canonical::take(reader)?;
         }
         ledger.agency_holds.rebuild_bill_index();
         ledger.restore_pinned_responses();

@@ -7,6 +7,7 @@
 mod agency_holds;
 mod air;
 mod closing;
+mod dictionaries;
 mod history;
 mod journey;
 mod moves;

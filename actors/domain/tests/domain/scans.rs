@@ -44,14 +44,14 @@ const MISREAD: &str = "MSKU1284565";
 const OTHER_CONTAINER: &str = "TCLU7654320";
 const HOUR_MS: u64 = 3600 * 1000;
 /// The weight of evidence, in milli-decibans, of an image that shows nothing suspicious.
-const CLEAN: i32 = -1000;
+pub(crate) const CLEAN: i32 = -1000;
 /// The weight of evidence of an image that clearly shows contraband.
 const CONTRABAND: i32 = 60_000;
 /// The weight of evidence of an inconclusive image, in which the beam did not penetrate the load.
 const SHIELDED: i32 = 0;
 
 /// Returns a port that requires only an X-ray image. If `selection` is `None`, every container is scanned.
-fn port(version: Version, selection: Option<SelectionPolicy>) -> Port {
+pub(crate) fn port(version: Version, selection: Option<SelectionPolicy>) -> Port {
     let mut port = Port::at_version(version, selection.clone());
     let mut xray_only = policy(selection);
     xray_only.required.retain(|item| item.modality == Modality::Radiography);
@@ -171,7 +171,7 @@ fn submit(port: &mut Port, scan: &Scan, weight: i32) {
     }
 }
 
-fn scan(port: &mut Port, seed: u8, container: &str, weight: i32) {
+pub(crate) fn scan(port: &mut Port, seed: u8, container: &str, weight: i32) {
     submit(port, &scan_record(port, seed, container), weight);
 }
 

@@ -8,6 +8,7 @@
 mod bills;
 mod bulk_operations;
 mod free_text;
+mod growth;
 mod house_bills;
 mod late;
 mod month;

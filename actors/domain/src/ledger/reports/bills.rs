@@ -64,6 +64,7 @@ canonical!(struct BillVisit { equipment, stems, loads });
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(in crate::ledger) struct Bills {
     pub(super) visits: OrdMap<InspectionNo, BillVisit>,
+    /// Derived from `visits`.
     visits_by_stem: OrdMap<(BillNo, InspectionNo), ()>,
     ended: Vector<(Timestamp, InspectionNo)>,
     cargo: OrdMap<EntryNo, BillCargo>,
@@ -76,8 +77,8 @@ pub(in crate::ledger) struct Bills {
 }
 
 canonical!(struct Bills {
-    visits, visits_by_stem, ended, cargo, cargo_by_stem, cargo_by_placeholder, cargo_bytes, renewals
-} besides { overloads });
+    visits, ended, cargo, cargo_by_stem, cargo_by_placeholder, cargo_bytes, renewals
+} besides { visits_by_stem, overloads });
 
 /// Returns what all spellings of a bill number have in common. Different bills can share a stem.
 fn stem(bill: &BillNo) -> BillNo {
@@ -89,12 +90,24 @@ fn encoded_len(announcement: &Announcement) -> u64 {
     to_bytes(announcement).len() as u64
 }
 
+/// A timestamp far in the future came from a wrong clock. It also counts as old, so that it cannot block the queue.
 fn pop_older<T: Clone>(queue: &mut Vector<(Timestamp, T)>, now: Timestamp, age_ms: u64) -> Option<T> {
-    queue.front().filter(|(at, _)| now.millis_since(*at) >= age_ms)?;
+    queue.front().filter(|(at, _)| now.0.abs_diff(at.0) >= age_ms)?;
     queue.pop_front().map(|(_, item)| item)
 }
 
 impl Bills {
+    pub(in crate::ledger) fn rebuild_visit_index(&mut self) {
+        for (no, visit) in &self.visits {
+            self.visits_by_stem
+                .extend(visit.stems.iter().map(|stem| ((stem.clone(), *no), ())));
+        }
+    }
+
+    pub(in crate::ledger) fn entry_count(&self) -> usize {
+        self.visits.len() + self.cargo.len()
+    }
+
     /// Returns the open and ended visits that may be on a bill.
     pub(super) fn visits_of<'a>(
         &'a self,
@@ -165,6 +178,7 @@ impl Bills {
                     stems: Vec::new(),
                     loads: Vec::new(),
                 });
+                visit.stems.reserve_exact(1);
                 visit.stems.push(stem);
             }
         }

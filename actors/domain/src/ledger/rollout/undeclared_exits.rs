@@ -35,8 +35,9 @@ impl Ledger {
         let UndeclaredExits {
             exits, expiry_queue, ..
         } = &mut self.undeclared_exits;
+        // An exit far in the future came from a wrong clock, and must not block the queue.
         while let Some((at, expired)) = expiry_queue.front().cloned()
-            && self.now.millis_since(at) > EXIT_TTL_MS
+            && self.now.0.abs_diff(at.0) > EXIT_TTL_MS
         {
             expiry_queue.pop_front();
             if exits.get(&expired).is_some_and(|(latest, _)| *latest == at) {

@@ -145,6 +145,10 @@ pub(in crate::ledger) struct Registry {
 canonical!(struct Registry { scanners, slots, oldest_first } besides { traffic, lane_check, pass_to_abort });
 
 impl Registry {
+    pub(in crate::ledger) fn slot_count(&self) -> usize {
+        self.slots.len()
+    }
+
     pub(super) fn slot(&self, id: Digest, scanned_number: &EquipmentId) -> Option<&Slot> {
         self.slots.get(&(id, scanned_number.clone()))
     }

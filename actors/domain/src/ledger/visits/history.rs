@@ -2,9 +2,10 @@
 
 use imbl::{OrdMap, Vector};
 
+use super::dictionaries::{Dictionaries, Group};
 use crate::base::codec::{Canonical, CodecError, Reader, canonical, from_bytes, put_tagged, take_tagged, to_bytes};
 use crate::base::finding::{Finding, FindingCode, is_exercise};
-use crate::base::id::{InspectionNo, TerminalId, Timestamp};
+use crate::base::id::{Digest, InspectionNo, TerminalId, Timestamp};
 use crate::base::version::Rule;
 use crate::freight::declarations::{
     are_different_consignments, change_of_goods, contradiction, declares_goods, merge_declarations, plan_differences,
@@ -25,6 +26,8 @@ use crate::screening::report::RecordedReport;
 const RETENTION_MS: u64 = 30 * 24 * 3600 * 1000;
 /// The maximum number of records per container. The oldest is evicted first.
 const RECORDS_MAX: usize = 64;
+/// How long new records share a dictionary, which therefore outlives its first record by at most this time: 3 days.
+const DICTIONARY_PERIOD_MS: u64 = 3 * 24 * 3600 * 1000;
 
 /// Why documents are no longer in force.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -46,7 +49,7 @@ struct Record {
     inspection: InspectionNo,
     at: Timestamp,
     end_reason: EndReason,
-    /// Encoded [`Documents`]: few records are ever read, and decoded ones take several times the memory.
+    /// Encoded and [packed](Dictionaries::pack) [`Documents`], because few records are ever read.
     documents: Vec<u8>,
 }
 
@@ -113,17 +116,30 @@ pub(in crate::ledger) struct History {
     expiry_queue: Vector<(Timestamp, EquipmentId)>,
     /// When each terminal last reported the gate-in of an export.
     pub(in crate::ledger) last_export_gate_ins: OrdMap<TerminalId, Timestamp>,
+    /// Stored in a separate snapshot section.
+    pub(in crate::ledger) dictionaries: Dictionaries,
 }
 
-canonical!(struct History { records, expiry_queue, last_export_gate_ins });
+canonical!(struct History { records, expiry_queue, last_export_gate_ins } besides { dictionaries });
 
 impl Record {
-    fn documents(&self) -> Option<Documents> {
-        from_bytes(&self.documents).ok()
+    fn documents(&self, dictionaries: &Dictionaries) -> Option<Documents> {
+        from_bytes(&dictionaries.unpack(&self.documents)?).ok()
     }
 }
 
 impl Documents {
+    /// Groups documents by vessel call. Those of empty containers are too short to be a dictionary for the others.
+    fn compression_group(&self, now: Timestamp) -> Group {
+        let call = self
+            .routing
+            .call()
+            .map(|call| (call.vessel_name.clone(), call.voyage_key()));
+        let is_laden = self.declarations.iter().any(|document| !document.is_empty_container());
+        let Digest([a, b, c, d, ..]) = Digest::of(&to_bytes(&((call, is_laden), now.0 / DICTIONARY_PERIOD_MS)));
+        [a, b, c, d]
+    }
+
     /// Whether `other` belongs to the same visit. Compares vessel calls if possible, and otherwise bills or document
     /// references.
     fn is_same_visit(&self, other: &PackedManifest) -> bool {
@@ -150,6 +166,10 @@ impl Documents {
 }
 
 impl History {
+    pub(in crate::ledger) fn record_count(&self) -> usize {
+        self.expiry_queue.len()
+    }
+
     /// Adds a late report to an ended visit, unless it already has `max_reports`. The decision log has the report
     /// either way.
     pub(in crate::ledger) fn add_report(
@@ -163,21 +183,24 @@ impl History {
         if let Some(record) =
             records.find(|stored| stored.inspection == no && stored.end_reason != EndReason::Retracted)
             && let Some(mut documents) = record
-                .documents()
+                .documents(&self.dictionaries)
                 .filter(|stored| stored.terminal_and_reports.1.len() < max_reports)
         {
             documents.terminal_and_reports.1.push(report);
-            record.documents = to_bytes(&documents);
+            self.dictionaries.replace(&mut record.documents, &to_bytes(&documents));
         }
     }
 
     fn add(&mut self, equipment: &EquipmentId, record: Record, now: Timestamp) {
+        let mut release = |removed: Record| self.dictionaries.release(&removed.documents);
         let records = self.records.entry(equipment.clone()).or_default();
         if matches!(record.end_reason, EndReason::Left | EndReason::PresumedLeft) {
-            records.retain(|stored| stored.end_reason != EndReason::Retracted);
+            records
+                .extract_if(.., |stored| stored.end_reason == EndReason::Retracted)
+                .for_each(&mut release);
         }
         if records.len() >= RECORDS_MAX {
-            records.remove(0);
+            release(records.remove(0));
         }
         records.reserve_exact(1);
         records.push(record);
@@ -189,7 +212,9 @@ impl History {
             && let Some((_, equipment)) = self.expiry_queue.pop_front()
         {
             let mut records = self.records.remove(&equipment).unwrap_or_default();
-            records.retain(|stored| !has_expired(stored.at));
+            records
+                .extract_if(.., |stored| has_expired(stored.at))
+                .for_each(&mut release);
             if !records.is_empty() {
                 self.records.insert(equipment, records);
             }
@@ -229,7 +254,7 @@ impl Ledger {
         };
         let indexed = (0..).zip(declarations);
         let kept = indexed.filter(|(index, _)| only_index.is_none_or(|only_index| only_index == *index));
-        let mut documents = to_bytes(&Documents {
+        let documents = Documents {
             routing: case.routing(),
             declarations: kept.map(|(_, declaration)| declaration.clone()).collect(),
             terminal_and_reports: match self.is_rule_active(Rule::ReportsAreReconciled)
@@ -239,8 +264,11 @@ impl Ledger {
                 false => Default::default(),
             },
             baseline,
-        });
-        documents.shrink_to_fit();
+        };
+        let group = self
+            .is_rule_active(Rule::HistoryIsCompressed)
+            .then(|| documents.compression_group(self.now));
+        let documents = self.history.dictionaries.pack(group, &to_bytes(&documents));
         let record = Record {
             inspection: no,
             at,
@@ -259,7 +287,7 @@ impl Ledger {
 
     fn departed_documents(&self, equipment: &EquipmentId) -> impl Iterator<Item = Documents> {
         let records = self.history_records(equipment, &[EndReason::Left, EndReason::PresumedLeft]);
-        records.filter_map(Record::documents)
+        records.filter_map(|record| record.documents(&self.history.dictionaries))
     }
 
     /// Returns a container's recent visits that ended in a departure, oldest first.
@@ -271,7 +299,7 @@ impl Ledger {
                     declarations,
                     terminal_and_reports: (terminal, reports),
                     baseline,
-                } = record.documents()?;
+                } = record.documents(&self.history.dictionaries)?;
                 Some(EndedVisit {
                     inspection: record.inspection,
                     equipment: equipment.clone(),
@@ -315,7 +343,7 @@ impl Ledger {
         let record = self
             .history_records(equipment, &[EndReason::Left])
             .find(|stored| stored.inspection == no)?;
-        Some(record.documents()?.routing)
+        Some(record.documents(&self.history.dictionaries)?.routing)
     }
 
     /// Whether one of these documents is about a visit that has ended.
@@ -358,7 +386,7 @@ impl Ledger {
         };
         let retracted = self
             .history_records(equipment, &[EndReason::Retracted])
-            .filter_map(Record::documents);
+            .filter_map(|record| record.documents(&self.history.dictionaries));
         let retracted = retracted
             .filter(|old| old.routing.same_call(&new.routing) != Some(false) || old.routing.shares_bill(&new.routing));
         let mut unreplaced: Vec<PackedManifest> = Vec::new();
@@ -406,7 +434,7 @@ impl Ledger {
                 &[EndReason::Left, EndReason::PresumedLeft, EndReason::Closed],
             )
             .find(|record| record.inspection == no)
-            .and_then(Record::documents);
+            .and_then(|record| record.documents(&self.history.dictionaries));
         let cause = match documents {
             Some(documents) => {
                 self.register_find_on_bills(position, no, documents.routing.bills);
