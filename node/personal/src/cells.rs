@@ -8,6 +8,7 @@
 //!   pages, which never move.
 
 use rusqlite::params;
+use rusqlite::types::ValueRef::Blob;
 
 use crate::error::Error;
 use crate::statements::Statements;
@@ -38,38 +39,41 @@ fn capacity(size: u32) -> Option<u32> {
     (size as usize <= SMALL_CELL_MAX_BYTES).then(|| size.next_power_of_two().max(SMALL_CELL_MIN_BYTES as u32))
 }
 
-/// Writes cells within one transaction, which must not erase any cell.
-#[derive(Default)]
-pub(crate) struct Writer {
-    /// Bit mask of the capacities (powers of two) that have no free cell left.
-    exhausted_capacities: u32,
-}
-
-impl Writer {
-    pub(crate) fn write(&mut self, sql: &mut Statements<'_>, value: &[u8]) -> Result<Cell, Error> {
+/// Stores values, and returns their locations in the same order.
+pub(crate) fn write<'v>(sql: &mut Statements<'_>, values: impl Iterator<Item = &'v [u8]>) -> Result<Vec<Cell>, Error> {
+    let (mut cells, mut appended) = (Vec::new(), Vec::new());
+    // Bit mask of the capacities (powers of two) that have no free cell left.
+    let mut exhausted_capacities = 0;
+    for value in values {
         let size = u32::try_from(value.len()).map_err(|_| Error::Storage("a record is too large".to_owned()))?;
         let Some(capacity) = capacity(size) else {
-            let no = sql.insert(
-                "INSERT INTO large_cell (data) VALUES (?)",
-                [[&[0; PADDING_BYTES][..], value].concat()],
-            )?;
-            return Ok(Cell { no, size });
+            let padded = [&[0; PADDING_BYTES][..], value].concat();
+            let no = sql.insert("INSERT INTO large_cell (data) VALUES (?)", [padded])?;
+            cells.push(Cell { no, size });
+            continue;
         };
-        let mut data = value.to_vec();
-        data.resize(capacity as usize, 0);
-        if self.exhausted_capacities & capacity == 0 {
-            let find_free = "SELECT no FROM free_cell WHERE capacity = ? LIMIT 1";
-            if let Some(no) = sql.first(find_free, [capacity], |row| row.get(0))? {
-                let claim_free = "DELETE FROM free_cell WHERE capacity = ? AND no = ?";
-                sql.run(claim_free, params![capacity, no])?;
-                sql.run(OVERWRITE_CELL, params![data, no])?;
-                return Ok(Cell { no, size });
-            }
-            self.exhausted_capacities |= capacity;
+        let mut data = vec![0; capacity as usize];
+        data[..value.len()].copy_from_slice(value);
+        let find_free = "SELECT no FROM free_cell WHERE capacity = ? LIMIT 1";
+        if exhausted_capacities & capacity == 0
+            && let Some(no) = sql.first(find_free, [capacity], |row| row.get(0))?
+        {
+            let claim_free = "DELETE FROM free_cell WHERE capacity = ? AND no = ?";
+            sql.run(claim_free, params![capacity, no])?;
+            sql.run(OVERWRITE_CELL, params![data, no])?;
+            cells.push(Cell { no, size });
+        } else {
+            exhausted_capacities |= capacity;
+            appended.push((cells.len(), data));
+            cells.push(Cell { no: 0, size });
         }
-        let no = sql.insert("INSERT OR FAIL INTO cell (data) VALUES (?)", [data])?;
-        Ok(Cell { no, size })
     }
+    let rows = appended.iter().map(|(_, data)| [Blob(data)]);
+    let first_no = sql.append_rows("INSERT OR FAIL INTO cell (data) {rows}", rows)?;
+    for (no, (index, _)) in (first_no..).zip(appended) {
+        cells[index].no = no;
+    }
+    Ok(cells)
 }
 
 pub(crate) fn read(sql: &mut Statements<'_>, cell: Cell) -> Result<Vec<u8>, Error> {

@@ -4,10 +4,11 @@
 use std::collections::BTreeSet;
 
 use portcullis_domain::id::Digest;
-use rusqlite::params;
+use rusqlite::types::ValueRef::Integer;
 
 use crate::error::Error;
 use crate::key;
+use crate::postings::{self, Space};
 use crate::record::{Kind, Record};
 use crate::statements::Statements;
 
@@ -22,17 +23,22 @@ pub(crate) fn parse_document_names(record: &Record) -> Option<(Digest, impl Iter
     (record.kind() == Kind::DocumentNames).then_some((Digest(*document), names))
 }
 
-/// Indexes a newly stored `DocumentNames` record. Ignores other kinds.
-pub(crate) fn index(sql: &mut Statements<'_>, record_no: i64, record: &Record) -> Result<(), Error> {
-    let Some((_, names)) = parse_document_names(record) else {
-        return Ok(());
-    };
-    let key = key::read(sql)?;
-    let pseudonyms: BTreeSet<u16> = names.map(|name| key::pseudonym(&key, name)).collect();
-    let insert = "INSERT OR IGNORE INTO mention (pseudonym, record) VALUES (?, ?)";
-    pseudonyms
-        .into_iter()
-        .try_for_each(|pseudonym| sql.run(insert, params![pseudonym, record_no]))
+/// Indexes newly stored `DocumentNames` records, given with their row numbers. Ignores other kinds.
+pub(crate) fn index<'r>(
+    sql: &mut Statements<'_>,
+    records: impl Iterator<Item = (i64, &'r Record)>,
+) -> Result<(), Error> {
+    let mut mentions = BTreeSet::new();
+    for (no, record) in records {
+        if let Some((_, names)) = parse_document_names(record) {
+            let key = key::read(sql)?;
+            mentions.extend(names.map(|name| [no, key::pseudonym(&key, name).into()]));
+        }
+    }
+    let rows = mentions.iter().map(|mention| mention.map(Integer));
+    sql.run_for_rows("INSERT OR IGNORE INTO mention (record, pseudonym) {rows}", rows)?;
+    let by_pseudonym = mentions.into_iter().map(|[no, pseudonym]| (pseudonym, no));
+    postings::add(sql, Space::RecordByMention, by_pseudonym)
 }
 
 /// Returns whether every name in a `DocumentNames` record is indexed. A record of any other kind must have no index

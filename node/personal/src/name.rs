@@ -12,6 +12,9 @@ const MIN_MENTION_BYTES: usize = 3;
 
 /// Appends the normalised form of one character, which is empty for spaces, punctuation and accents.
 fn fold(c: char, out: &mut String) {
+    if c.is_ascii() {
+        return out.extend(c.is_ascii_alphanumeric().then(|| c.to_ascii_lowercase()));
+    }
     decompose_compatible(c, |part| {
         for lower in part.to_lowercase() {
             match lower {

@@ -1,14 +1,16 @@
 //! One log-structured merge tree that stores all indexes whose keys are random. A posting is one index entry: a key, a
 //! value, and a `space` number that identifies the index.
 //!
-//! In a large B-tree, each insert with a random key rewrites a different page. Instead, triggers add postings to level
-//! 0, which is small. When a level is full, a range of adjacent postings moves to the next level, so that many postings
-//! share a page write. A lookup probes every level. Levels are numbered 0, -1, -2 and so on, so that a scan returns a
-//! key's postings oldest first.
+//! In a large B-tree, each insert with a random key rewrites a different page. Instead, postings enter level 0, which
+//! is small. When a level is full, a range of adjacent postings moves to the next level, so that many postings share a
+//! page write. Postings that share pages already skip levels. Levels are numbered 0, -1, -2 and so on, and a lookup
+//! probes every level.
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
+use portcullis_domain::id::Digest;
 use rusqlite::types::Value;
+use rusqlite::types::ValueRef::Integer;
 use rusqlite::{Connection, params};
 
 use crate::error::Error;
@@ -18,8 +20,14 @@ use crate::statements::Statements;
 const LEVEL_0_CAPACITY: i64 = if cfg!(test) { 16 } else { 16_384 };
 /// The capacity ratio between consecutive levels.
 const FANOUT: i64 = 8;
-/// Number of changed rows between calls to [`merge`].
-pub(crate) const MERGE_INTERVAL_ROWS: u64 = LEVEL_0_CAPACITY as u64 / 2;
+/// This many new postings with one key, such as a vessel's carrier, are worth a page write of their own.
+const RUN_MIN_POSTINGS: usize = if cfg!(test) { 3 } else { 32 };
+/// The level for such runs. It is too deep to ever be full, so they never move.
+const RUN_LEVEL: i32 = -64;
+/// A record's `id`, which is a hash, is indexed by a prefix of this length.
+pub(crate) const ID_PREFIX_BYTES: usize = 4;
+/// The database format that has postings.
+pub(crate) const FORMAT: i32 = 2;
 
 /// A level's `size` is an upper bound, because deletions do not lower it. Its next merge starts at `next_space` and `next_key`.
 const SCHEMA: &str = "
@@ -31,6 +39,19 @@ const SCHEMA: &str = "
     ) WITHOUT ROWID;
     CREATE VIEW lookup AS SELECT space, key, value FROM level CROSS JOIN posting ON posting.level = level.no;";
 
+/// A key and a value.
+type Posting = (i64, i64);
+
+/// The stored number of each index.
+#[derive(Clone, Copy)]
+pub(crate) enum Space {
+    RecordById = 1,
+    RecordByTrader = 2,
+    InspectionByTrader = 3,
+    RecordByMention = 4,
+    TraderByPseudonym = 5,
+}
+
 /// An index on `table`. `column` names the key column, and `value` names the column that a lookup returns. `space`
 /// distinguishes this index's postings from those of the other indexes.
 struct Index {
@@ -41,31 +62,30 @@ struct Index {
 }
 
 const INDEXES: [Index; 5] = [
-    Index::new(1, "record", "id", "no"),
-    Index::new(2, "record", "trader", "no"),
-    Index::new(3, "appearance", "trader", "inspection"),
-    Index::new(4, "mention", "pseudonym", "record"),
-    Index::new(5, "trader", "pseudonym", "no"),
+    Index::new(Space::RecordById, "record", "id", "no"),
+    Index::new(Space::RecordByTrader, "record", "trader", "no"),
+    Index::new(Space::InspectionByTrader, "appearance", "trader", "inspection"),
+    Index::new(Space::RecordByMention, "mention", "pseudonym", "record"),
+    Index::new(Space::TraderByPseudonym, "trader", "pseudonym", "no"),
 ];
 
 impl Index {
-    const fn new(space: u8, table: &'static str, column: &'static str, value: &'static str) -> Self {
+    const fn new(space: Space, table: &'static str, column: &'static str, value: &'static str) -> Self {
         Self {
-            space,
+            space: space as u8,
             table,
             column,
             value,
         }
     }
 
-    /// The space, key and value of a row's posting, as SQL. A record's `id`, which is a hash, is indexed by its first
-    /// four bytes.
+    /// The space, key and value of a row's posting, as SQL.
     fn posting(&self, row: &str) -> String {
         let Self {
             space, column, value, ..
         } = self;
         match *column {
-            "id" => format!("{space}, substr({row}.id, 1, 4), {row}.{value}"),
+            "id" => format!("{space}, substr({row}.id, 1, {ID_PREFIX_BYTES}), {row}.{value}"),
             _ => format!("{space}, {row}.{column}, {row}.{value}"),
         }
     }
@@ -121,26 +141,97 @@ pub(crate) fn create(db: &Connection) -> Result<(), Error> {
     Ok(())
 }
 
-/// Creates the triggers that keep the postings up to date.
+/// Creates the triggers with which releases up to 0.6.0 keep the postings up to date.
 pub(crate) fn create_triggers(db: &Connection) -> Result<(), Error> {
     Ok(db.execute_batch(&String::from_iter(INDEXES.iter().map(Index::triggers)))?)
 }
 
-/// Flushes level 0 if it is full, and cascades each deeper level's excess to the next. The work per call is bounded,
-/// because each level passes on at most about as many postings as it receives.
-pub(crate) fn merge(sql: &mut Statements<'_>) -> Result<(), Error> {
-    if count(sql, 0)? < LEVEL_0_CAPACITY {
+/// Returns whether the database's format has postings. Otherwise SQLite maintains the indexes.
+pub(crate) fn are_in_use(sql: &mut Statements<'_>) -> Result<bool, Error> {
+    Ok(sql.first("PRAGMA user_version", [], |row| row.get(0))? == Some(FORMAT))
+}
+
+/// Returns the key of a record's ID.
+pub(crate) fn id_key(id: &Digest) -> i64 {
+    u32::from_be_bytes(std::array::from_fn(|at| id.0[at])).into()
+}
+
+/// Returns a key as it is stored.
+fn stored_key(space: Space, key: i64) -> Value {
+    match space {
+        Space::RecordById => Value::Blob((key as u32).to_be_bytes().into()),
+        _ => Value::Integer(key),
+    }
+}
+
+/// Returns the postings in order, or none if the format has none.
+fn sorted(sql: &mut Statements<'_>, postings: impl Iterator<Item = Posting>) -> Result<Vec<Posting>, Error> {
+    let mut postings = Vec::from_iter(postings);
+    if postings.is_empty() || !are_in_use(sql)? {
+        return Ok(Vec::new());
+    }
+    postings.sort_unstable();
+    Ok(postings)
+}
+
+/// Removes postings, trying the largest levels first.
+pub(crate) fn remove(sql: &mut Statements<'_>, space: Space, old: impl Iterator<Item = Posting>) -> Result<(), Error> {
+    let mut remaining = sorted(sql, old)?;
+    if remaining.is_empty() {
         return Ok(());
     }
-    add_buffered_visits(sql)?;
-    let (mut level, mut excess) = (0, i64::MAX);
-    while excess > 0 {
-        let moved = move_down(sql, level, excess)?;
+    for level in sql.all("SELECT no FROM level ORDER BY size DESC", [], |row| {
+        row.get::<_, i32>(0)
+    })? {
+        for (key, value) in std::mem::take(&mut remaining) {
+            let delete = "DELETE FROM posting WHERE level = ? AND space = ? AND key = ? AND value = ?";
+            if sql.update(delete, params![level, space as u8, stored_key(space, key), value])? == 0 {
+                remaining.push((key, value));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Adds the postings of new rows.
+pub(crate) fn add(sql: &mut Statements<'_>, space: Space, new: impl Iterator<Item = Posting>) -> Result<(), Error> {
+    let postings = sorted(sql, new)?;
+    let by_key = postings.chunk_by(|first, next| first.0 == next.0);
+    let (runs, scattered): (Vec<_>, Vec<_>) = by_key.partition(|run| run.len() >= RUN_MIN_POSTINGS);
+    let (scattered, mut level) = (scattered.concat(), 0);
+    // A batch skips each level in which it would fill its index's share.
+    while (scattered.len() * INDEXES.len()) as i64 >= capacity(level) {
         level -= 1;
-        let grow =
-            "INSERT INTO level (no, size) VALUES (?1, ?2) ON CONFLICT DO UPDATE SET size = size + ?2 RETURNING size";
-        let size: Option<i64> = sql.first(grow, params![level, moved], |row| row.get(0))?;
-        excess = size.unwrap_or(0).saturating_sub(capacity(level));
+    }
+    insert(sql, RUN_LEVEL, space, &runs.concat())?;
+    insert(sql, level, space, &scattered)
+}
+
+/// Inserts sorted postings, and cascades each level's excess to the next. The work per call is bounded, because each
+/// level passes on about as many postings as it receives. Only level 0 is emptied whole.
+fn insert(sql: &mut Statements<'_>, mut level: i32, space: Space, postings: &[Posting]) -> Result<(), Error> {
+    let stored = Vec::from_iter(postings.iter().map(|&(key, value)| (stored_key(space, key), value)));
+    let rows = stored.iter().map(|(key, value)| {
+        [
+            Integer(level.into()),
+            Integer(space as i64),
+            key.into(),
+            Integer(*value),
+        ]
+    });
+    sql.run_for_rows("INSERT OR FAIL INTO posting {rows}", rows)?;
+    let mut added = postings.len() as i64;
+    while added > 0 {
+        let grow = "INSERT INTO level (no, size) VALUES (?1, ?2) ON CONFLICT DO UPDATE SET size = size + ?2";
+        sql.run(grow, params![level, added])?;
+        let size: Option<i64> = sql.first("SELECT size FROM level WHERE no = ?", [level], |row| row.get(0))?;
+        let excess = size.unwrap_or(0).saturating_sub(capacity(level));
+        if excess <= 0 {
+            break;
+        }
+        add_buffered_visits(sql)?;
+        added = move_down(sql, level, if level == 0 { i64::MAX } else { excess })?;
+        level -= 1;
     }
     Ok(())
 }

@@ -1,11 +1,11 @@
 //! Queries for traders, watch-list hits and expired records.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use portcullis_domain::id::{Digest, InspectionNo, Timestamp};
 use portcullis_domain::manifest::PartyRole;
 use portcullis_domain::selection::TraderHistory;
-use rusqlite::{Row, params};
+use rusqlite::{Params, Row, params};
 
 use crate::error::Error;
 use crate::name::mentions;
@@ -13,6 +13,19 @@ use crate::record::{Kind, Record};
 use crate::statements::Statements;
 use crate::store::{Store, read, saturating_i64};
 use crate::{documents, traders};
+
+/// Streams the watch lists and the records of old owners and visits, with duplicates. It reads no other records.
+const EXPIRY_CANDIDATES: &str = "
+    SELECT no FROM record INDEXED BY record_by_kind CROSS JOIN standing ON standing.record = no
+    WHERE trader IS NULL AND cell IS NOT NULL AND kind = ?3
+    UNION ALL SELECT record FROM standing WHERE last_ms < ?1
+    UNION ALL SELECT record FROM visit CROSS JOIN link USING (inspection)
+    WHERE live = 1 AND last_ms < ?1 AND (last_ms < ?2 OR NOT (found OR seized))";
+const RECORD_IF_EXPIRED: &str = "
+    SELECT no, id, kind FROM record WHERE no = ?5 AND NOT EXISTS (
+        SELECT 1 FROM link CROSS JOIN visit USING (inspection)
+        WHERE record = ?5 AND last_ms >= iif(found OR seized, ?2, ?1)
+    ) AND NOT EXISTS (SELECT 1 FROM standing WHERE record = ?5 AND last_ms >= iif(kind = ?3, ?4, ?1))";
 
 /// The status of a match between a name and a watch-list entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -98,19 +111,20 @@ fn read_intact(sql: &mut Statements<'_>, id: Digest) -> Result<Option<Record>, E
     }
 }
 
-fn load_links(sql: &mut Statements<'_>, id: Digest) -> Result<LinkedRecord, Error> {
-    let kind: Option<Option<u8>> = sql.first(
-        "SELECT kind FROM by_id WHERE prefix = substr(?1, 1, 4) AND id = ?1",
-        [&id.0[..]],
-        |row| row.get(0),
-    )?;
-    let links = "SELECT inspection FROM by_id CROSS JOIN link ON link.record = by_id.no
-         WHERE prefix = substr(?1, 1, 4) AND id = ?1 ORDER BY inspection";
-    Ok(LinkedRecord {
-        id,
-        kind: kind.flatten().and_then(Kind::from_code),
-        inspections: sql.all(links, [&id.0[..]], inspection_from_row)?,
-    })
+/// Loads the links of the record whose `no`, `id` and `kind` `query` selects.
+fn load_links(
+    sql: &mut Statements<'_>,
+    query: &'static str,
+    parameters: impl Params,
+) -> Result<Option<LinkedRecord>, Error> {
+    let record: Option<(i64, [u8; 32], Option<u8>)> = sql.first(query, parameters, |row| row.try_into())?;
+    let Some((no, id, kind)) = record else { return Ok(None) };
+    let links = "SELECT inspection FROM link WHERE record = ? ORDER BY inspection";
+    Ok(Some(LinkedRecord {
+        id: Digest(id),
+        kind: kind.and_then(Kind::from_code),
+        inspections: sql.all(links, [no], inspection_from_row)?,
+    }))
 }
 
 impl Store {
@@ -119,24 +133,25 @@ impl Store {
     /// The history is computed by subtracting that inspection and later ones from the trader's current totals. To bound
     /// the cost, at most 256 are subtracted, because a vessel may bring thousands of one trader's containers at once.
     pub fn history(&self, party: Digest) -> Result<TraderHistory, Error> {
+        let sql = &mut self.statements();
+        let own: Option<(Option<i64>, Option<i64>)> = sql.first(
+            "SELECT trader, (SELECT max(inspection) FROM link WHERE record = no)
+             FROM by_id WHERE prefix = substr(?1, 1, 4) AND id = ?1",
+            [&party.0[..]],
+            |row| row.try_into(),
+        )?;
+        // The index returns inspections in no fixed order, so the record's own is selected first.
         let query = "
-            WITH party AS (
-                SELECT trader, (SELECT max(inspection) FROM link WHERE record = no) AS own
-                FROM by_id WHERE prefix = substr(?1, 1, 4) AND id = ?1
-            ),
-            later AS (
+            SELECT trader.visits - later.visits, trader.examinations - later.examinations, trader.finds - later.finds
+            FROM (
                 SELECT count(*) AS visits, coalesce(sum(examined), 0) AS examinations, coalesce(sum(found), 0) AS finds
                 FROM (
-                    SELECT inspection FROM party CROSS JOIN appearance_by_trader AS appearance
-                    ON appearance.trader = party.trader AND inspection >= own LIMIT 256
+                    SELECT inspection FROM appearance WHERE trader = ?1 AND inspection = ?2 UNION ALL
+                    SELECT inspection FROM appearance_by_trader WHERE trader = ?1 AND inspection > ?2 LIMIT 256
                 ) CROSS JOIN visit USING (inspection) WHERE counted
-            )
-            SELECT trader.visits - later.visits, trader.examinations - later.examinations, trader.finds - later.finds
-            FROM party CROSS JOIN trader_totals AS trader ON trader.no = party.trader, later";
-        Ok(self
-            .statements()
-            .first(query, [&party.0[..]], history_from_row)?
-            .unwrap_or_default())
+            ) AS later CROSS JOIN trader_totals AS trader ON trader.no = ?1";
+        let history = sql.first(query, own.unwrap_or_default(), history_from_row)?;
+        Ok(history.unwrap_or_default())
     }
 
     /// Returns up to `max` inspections of the trader in the record `party` that precede `before`, newest first. Exercises
@@ -287,7 +302,12 @@ impl Store {
                 ids.insert(note);
             }
         }
-        ids.into_iter().map(|id| load_links(sql, id)).collect()
+        let by_id = "SELECT no, id, kind FROM by_id WHERE prefix = substr(?1, 1, 4) AND id = ?1";
+        let load = |id: Digest| {
+            let (kind, inspections) = (None, Vec::new());
+            Ok(load_links(sql, by_id, [&id.0[..]])?.unwrap_or(LinkedRecord { id, kind, inspections }))
+        };
+        ids.into_iter().map(load).collect()
     }
 
     /// Returns up to `max` records that are past all of their retention periods and that `may_expire` accepts.
@@ -297,35 +317,22 @@ impl Store {
         max: usize,
         may_expire: impl Fn(&LinkedRecord) -> bool,
     ) -> Result<Vec<LinkedRecord>, Error> {
-        let mut candidates = self.db.prepare(
-            "SELECT id FROM (
-                 SELECT record AS candidate FROM visit CROSS JOIN link USING (inspection)
-                 WHERE live = 1 AND last_ms < ?1 AND (last_ms < ?2 OR NOT (found OR seized))
-                 UNION SELECT record FROM standing
-             ) CROSS JOIN record ON no = candidate
-             WHERE NOT EXISTS (
-                 SELECT 1 FROM link CROSS JOIN visit USING (inspection)
-                 WHERE record = candidate AND last_ms >= iif(found OR seized, ?2, ?1)
-             ) AND NOT EXISTS (SELECT 1 FROM standing WHERE record = candidate AND last_ms >= iif(kind = ?4, ?3, ?1))",
-        )?;
-        let Cutoffs { ordinary, found, lists } = cutoffs;
-        let parameters = params![
-            saturating_i64(ordinary.0),
-            saturating_i64(found.0),
-            saturating_i64(lists.0),
-            Kind::WatchList.code()
-        ];
-        let (sql, mut seen, mut expired) = (&mut self.statements(), BTreeSet::new(), Vec::new());
-        for candidate in candidates.query_map(parameters, id_from_row)? {
-            let record = load_links(sql, candidate?)?;
+        let [ordinary, found, lists] = [cutoffs.ordinary, cutoffs.found, cutoffs.lists].map(|at| saturating_i64(at.0));
+        let list_kind = Kind::WatchList.code().into();
+        let mut candidates = self.db.prepare_cached(EXPIRY_CANDIDATES)?;
+        let (sql, mut seen, mut expired) = (&mut self.statements(), BTreeSet::new(), BTreeMap::new());
+        for candidate in candidates.query_map([ordinary, found, list_kind], |row| row.get::<_, i64>(0))? {
             if expired.len() == max {
                 break;
             }
-            if may_expire(&record) && seen.insert(record.id) {
-                expired.push(record);
+            let no = candidate?;
+            if seen.insert(no)
+                && let Some(record) = load_links(sql, RECORD_IF_EXPIRED, [ordinary, found, list_kind, lists, no])?
+            {
+                expired.extend(may_expire(&record).then_some((no, record)));
             }
         }
-        Ok(expired)
+        Ok(expired.into_values().collect())
     }
 }
 
@@ -372,4 +379,92 @@ fn load_trader(sql: &mut Statements<'_>, trader_no: i64, max_visits: u32) -> Res
         history: totals.unwrap_or_default(),
         visits,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use rusqlite::StatementStatus;
+
+    use super::*;
+    use crate::{Change, Cursor};
+
+    fn party(no: u64) -> Record {
+        Record::new(
+            Kind::Party(PartyRole::Importer),
+            u128::from(no).to_le_bytes(),
+            b"Nordlicht",
+        )
+    }
+
+    /// Adds visits of one trader in one batch, each at the time of its number.
+    fn add_visits(store: &mut Store, numbers: std::ops::Range<u64>) {
+        store.put(&Vec::from_iter(numbers.clone().map(party))).unwrap();
+        let changes = numbers.flat_map(|at| {
+            let (no, container, exercise) = (InspectionNo(at), String::new(), false);
+            [
+                Change::Visit {
+                    no,
+                    container,
+                    exercise,
+                },
+                Change::Linked(no, party(at).id()),
+            ]
+            .map(|change| (Timestamp(at), change))
+        });
+        store.apply(&Vec::from_iter(changes), Cursor::default()).unwrap();
+    }
+
+    fn store_with_visits(count: u64) -> Store {
+        let mut store = Store::in_memory([1; 32]).unwrap();
+        store.upgrade().unwrap();
+        add_visits(&mut store, 0..count);
+        store
+    }
+
+    #[test]
+    fn large_batch_writes_each_row_once() {
+        // Cell, record, its flag, visit, link, appearance and three postings.
+        assert_eq!(store_with_visits(1000).db.total_changes() / 1000, 9);
+    }
+
+    #[test]
+    fn history_omits_own_find_despite_many_later_visits() {
+        let mut store = store_with_visits(1);
+        add_visits(&mut store, 1..400);
+        store
+            .apply(
+                &[(Timestamp(400), Change::Examined(InspectionNo(0), true))],
+                Cursor::default(),
+            )
+            .unwrap();
+        assert_eq!([0, 399].map(|no| store.history(party(no).id()).unwrap().found), [0, 1]);
+    }
+
+    #[test]
+    fn expiry_reads_no_more_in_a_longer_history() {
+        let steps = |count, cutoff, expected| {
+            let mut store = store_with_visits(count);
+            let owned = (0..count).map(|at| {
+                let (id, owner, until) = (party(count + at).id(), format!("report/{at}"), None);
+                (Timestamp(at), Change::Standing { id, owner, until })
+            });
+            store.apply(&Vec::from_iter(owned), Cursor::default()).unwrap();
+            let [ordinary, found, lists] = [cutoff, cutoff, u64::MAX].map(Timestamp);
+            let expired = store.expired(Cutoffs { ordinary, found, lists }, 20, |_| true).unwrap();
+            assert_eq!(expired.len(), expected);
+            [EXPIRY_CANDIDATES, RECORD_IF_EXPIRED].map(|query| {
+                store
+                    .db
+                    .prepare_cached(query)
+                    .unwrap()
+                    .get_status(StatementStatus::VmStep)
+            })
+        };
+        assert_eq!(steps(50, 5, 10), steps(500, 5, 10));
+        assert_eq!(
+            steps(50, u64::MAX, 20),
+            steps(500, u64::MAX, 20),
+            "a backlog is read one batch at a time"
+        );
+    }
 }

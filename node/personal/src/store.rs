@@ -1,15 +1,21 @@
 //! Opens the database, and stores, reads and deletes records.
 
+mod appearances;
 mod backup;
+mod erase;
 mod format;
+mod insert;
 mod integrity;
 mod links;
 mod repair;
+mod rows;
+mod visits;
 
 use std::path::{Path, PathBuf};
 
 use portcullis_domain::id::Digest;
-use rusqlite::{Connection, params};
+use rusqlite::Connection;
+use rusqlite::config::DbConfig;
 
 pub(crate) use self::links::saturating_i64;
 pub use self::links::{Change, Cursor};
@@ -17,7 +23,7 @@ use crate::cells::{self, Cell};
 use crate::error::Error;
 use crate::record::{Lookup, Record};
 use crate::statements::Statements;
-use crate::{files, key, mentions, postings, traders};
+use crate::{files, key, mentions, traders};
 
 /// A write that leaves the WAL larger than this triggers a checkpoint.
 const WAL_MAX_BYTES: u64 = 8 << 20;
@@ -82,6 +88,10 @@ impl Store {
         db.execute_batch("PRAGMA secure_delete = ON; PRAGMA temp_store = MEMORY; PRAGMA synchronous = FULL;")?;
         db.pragma_update(None, "cache_size", -CACHE_KIB)?;
         db.set_prepared_statement_cache_capacity(crate::statements::CACHE_CAPACITY);
+        // Without stable query plans, SQLite prepares some statements again for each new parameter value.
+        db.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_QPSG, true)?;
+        // Releases up to 0.6.0 need the schema's triggers after a rollback. This code does their work in batches.
+        db.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_TRIGGER, false)?;
         let setup = db.transaction()?;
         if format::version(&setup)? == 0 {
             for schema in [
@@ -103,8 +113,10 @@ impl Store {
         }
         setup.commit()?;
         format::create_views(&db)?;
-        let checksum = db.execute_batch(key::SCHEMA).map_err(Error::from);
-        match checksum.and_then(|()| key::add_checksum(&mut Statements::new(&db))) {
+        let execute = |sql| db.execute_batch(sql).map_err(Error::from);
+        // This index only saves time, so a full disk must not fail the start. The next start tries again.
+        let _ = execute(links::EXPIRY_INDEX);
+        match execute(key::SCHEMA).and_then(|()| key::add_checksum(&mut Statements::new(&db))) {
             // A damaged store still opens, so that its records can be salvaged. Every use of its key fails.
             Ok(()) | Err(Error::Damaged(_)) => Ok(Self {
                 db,
@@ -132,13 +144,7 @@ impl Store {
         self.db
             .pragma_update(None, "synchronous", if sync_to_disk { "FULL" } else { "NORMAL" })?;
         let transaction = self.db.transaction()?;
-        let merge_period_before = transaction.total_changes() / postings::MERGE_INTERVAL_ROWS;
         change(&mut Statements::new(&transaction))?;
-        if transaction.total_changes() / postings::MERGE_INTERVAL_ROWS != merge_period_before
-            && format::version(&transaction)? == format::POSTINGS
-        {
-            postings::merge(&mut Statements::new(&transaction))?;
-        }
         transaction.commit()?;
         if self
             .directory
@@ -152,37 +158,7 @@ impl Store {
 
     /// Stores records durably, with one sync. Skips records that are already stored or erased.
     pub fn put<'a>(&mut self, records: impl IntoIterator<Item = &'a Record>) -> Result<(), Error> {
-        self.write(true, |sql| {
-            let (mut cells, mut traders) = (cells::Writer::default(), traders::Writer::new(sql));
-            for record in records {
-                let id = record.id().0;
-                let known =
-                    "SELECT no, cell IS NOT NULL OR erased FROM by_id WHERE prefix = substr(?1, 1, 4) AND id = ?1";
-                let known: Option<(i64, bool)> = sql.first(known, [&id[..]], |row| row.try_into())?;
-                if matches!(known, Some((_, true))) {
-                    continue;
-                }
-                let trader = record.subject().map(|name| traders.find_or_add(sql, &mut cells, name));
-                let (trader, cell) = (trader.transpose()?, cells.write(sql, record.bytes())?);
-                let kind = record.kind().code();
-                let no = match known {
-                    None => sql.insert(
-                        "INSERT OR FAIL INTO record (id, kind, cell, size, trader) VALUES (?, ?, ?, ?, ?)",
-                        params![&id[..], kind, cell.no, cell.size, trader],
-                    )?,
-                    Some((no, _)) => {
-                        sql.run(
-                            "UPDATE OR FAIL record SET kind = ?, cell = ?, size = ?, trader = ? WHERE no = ?",
-                            params![kind, cell.no, cell.size, trader, no],
-                        )?;
-                        sql.run(links::INSERT_APPEARANCES, [no])?;
-                        no
-                    }
-                };
-                mentions::index(sql, no, record)?;
-            }
-            Ok(())
-        })
+        self.write(true, |sql| insert::add_records(sql, Vec::from_iter(records)))
     }
 
     /// Reads a record. If the content no longer matches the hash `id`, it is dropped so that it will be fetched from
@@ -190,7 +166,12 @@ impl Store {
     pub fn get(&mut self, id: Digest) -> Result<Lookup<Record>, Error> {
         let found = read(&mut self.statements(), id);
         match found {
-            Err(Error::Mismatch(_)) => self.write(true, |sql| erase_content(sql, id)).map(|()| Lookup::Missing),
+            Err(Error::Mismatch(_)) => {
+                self.write(true, |sql| {
+                    position(sql, id).and_then(|no| erase::contents(sql, &no.into_iter().collect()))
+                })?;
+                Ok(Lookup::Missing)
+            }
             found => found,
         }
     }
@@ -204,15 +185,9 @@ impl Store {
     /// Deletes the records in `ids` that are still unreferenced. They get no tombstone, so they can be stored again.
     pub fn delete_unreferenced(&mut self, ids: &[Digest]) -> Result<(), Error> {
         self.write(true, |sql| {
-            for id in ids {
-                let unreferenced =
-                    "SELECT no FROM by_id WHERE prefix = substr(?1, 1, 4) AND id = ?1 AND NOT (referenced OR erased)";
-                if let Some(no) = sql.first(unreferenced, [&id.0[..]], |row| row.get::<_, i64>(0))? {
-                    erase_content(sql, *id)?;
-                    sql.run("DELETE FROM record WHERE no = ?", [no])?;
-                }
-            }
-            Ok(())
+            let mut records = rows::find(sql, &ids.iter().copied().collect())?;
+            records.retain(|_, record| !(record.referenced || record.erased));
+            erase::delete_rows(sql, &Vec::from_iter(records.iter().map(|(id, row)| (*id, row.no))))
         })
     }
 
@@ -244,32 +219,4 @@ pub(crate) fn read(sql: &mut Statements<'_>, id: Digest) -> Result<Lookup<Record
         }
         _ => Lookup::Missing,
     })
-}
-
-/// Erases a record's content, and its trader if this was the last record of that name. Keeps its row.
-pub(crate) fn erase_content(sql: &mut Statements<'_>, id: Digest) -> Result<(), Error> {
-    let query =
-        "SELECT no, cell, size, trader FROM by_id WHERE prefix = substr(?1, 1, 4) AND id = ?1 AND cell IS NOT NULL";
-    let stored: Option<(i64, _, _, Option<i64>)> = sql.first(query, [&id.0[..]], |row| {
-        Ok((row.get(0)?, row.get(1)?, row.get(2)?, row.get(3)?))
-    })?;
-    let Some((record, no, size, trader)) = stored else {
-        return Ok(());
-    };
-    cells::erase(sql, Cell { no, size })?;
-    sql.run("DELETE FROM mention WHERE record = ?", [record])?;
-    sql.run(
-        "UPDATE record SET cell = NULL, size = NULL, trader = NULL WHERE no = ?",
-        [record],
-    )?;
-    let Some(trader) = trader else { return Ok(()) };
-    sql.run(
-        "DELETE FROM appearance WHERE trader = ?1 AND inspection IN (SELECT inspection FROM link WHERE record = ?2)
-         AND NOT EXISTS (
-             SELECT 1 FROM link CROSS JOIN record ON record.no = link.record
-             WHERE link.inspection = appearance.inspection AND record.trader = ?1 AND kind > 16
-         )",
-        [trader, record],
-    )?;
-    traders::erase_if_unused(sql, trader)
 }

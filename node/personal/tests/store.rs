@@ -275,6 +275,24 @@ fn lookup_by_name_excludes_other_parties_and_watch_lists() {
 }
 
 #[test]
+fn aliases_without_a_visit_survive_the_late_arrival_of_their_records() {
+    let mut store = Store::in_memory(KEY).unwrap();
+    let (name, number) = (record(IMPORTER, 1, "Ana Roe"), record(IMPORTER, 2, "DE4711"));
+    let standing = [&name, &number].map(|record| Change::Standing {
+        id: record.id(),
+        owner: record.id().to_string(),
+        until: None,
+    });
+    apply(
+        &mut store,
+        1,
+        standing.into_iter().chain([Change::Paired(name.id(), number.id())]),
+    );
+    store.put([&name, &number]).unwrap();
+    assert_eq!(store.aliases("Ana Roe").unwrap(), ["DE4711"]);
+}
+
+#[test]
 fn records_expire_with_their_inspection_or_owner() {
     let mut store = Store::in_memory(KEY).unwrap();
     let [ordinary, with_find, seized, departed_late] = [1, 2, 3, 4].map(|no| add(&mut store, no, IMPORTER, "Ana Roe"));

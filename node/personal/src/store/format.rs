@@ -12,7 +12,7 @@ use crate::postings;
 /// The format version in which all indexes are SQLite B-trees.
 pub(super) const B_TREES: i32 = 1;
 /// The format version in which indexes with random keys are stored in a log-structured merge tree.
-pub(super) const POSTINGS: i32 = 2;
+pub(super) const POSTINGS: i32 = postings::FORMAT;
 
 /// A store with more records than this is migrated at its node's next start. Migrating it immediately would stall all
 /// nodes at the same moment.
@@ -201,10 +201,19 @@ mod tests {
 
     fn random_write(store: &mut Store, seed: u32) {
         let Digest([action, first, second, ..]) = Digest::of(&seed.to_be_bytes());
+        match action % 24 {
+            0..=7 => store.put([&record(first), &record(second)]).unwrap(),
+            8 | 9 => store.delete_unreferenced(&[record(first).id()]).unwrap(),
+            _ => store.apply(&random_changes(seed), Cursor::default()).unwrap(),
+        }
+    }
+
+    fn random_changes(seed: u32) -> [(Timestamp, Change); 2] {
+        let Digest([action, first, second, ..]) = Digest::of(&seed.to_be_bytes());
         let (id, no) = (record(first).id(), InspectionNo(u64::from(second % 64)));
         let change = match action % 24 {
-            0..=7 => return store.put([&record(first), &record(second)]).unwrap(),
-            8 | 9 => return store.delete_unreferenced(&[id]).unwrap(),
+            0 | 1 => Change::Departed(InspectionNo(u64::from(first % 64))),
+            2 => Change::Seized(InspectionNo(u64::from(first % 64)), true),
             10 | 11 => Change::Erased(id),
             12 => Change::Examined(no, first > 128),
             13 if first < 64 => Change::Withdrawn(no),
@@ -222,9 +231,72 @@ mod tests {
             container: String::new(),
             exercise: second < 16,
         };
-        store
-            .apply(&[visit, change].map(|change| (Timestamp(1), change)), Cursor::default())
+        [visit, change].map(|change| (Timestamp(seed.into()), change))
+    }
+
+    /// Returns the state that the log determines, without row numbers.
+    fn log_state(store: &Store) -> [Vec<String>; 4] {
+        [
+            "SELECT json_array(inspection, first_ms, last_ms, counted, examined, found, seized, live) FROM visit",
+            "SELECT hex(id) || inspection FROM link JOIN record ON no = record ORDER BY 1",
+            "SELECT hex(id) || referenced || erased || (cell IS NULL) FROM record ORDER BY 1",
+            "SELECT json_array(hex(id), visits, examinations, finds)
+             FROM record JOIN trader_totals AS totals ON totals.no = trader ORDER BY 1",
+        ]
+        .map(|query| store.statements().all(query, [], |row| row.get(0)).unwrap())
+    }
+
+    #[test]
+    fn batch_size_changes_neither_links_nor_totals() {
+        let wrong_totals = "SELECT no FROM trader_totals WHERE (visits, examinations, finds) != (
+            SELECT count(*), total(examined), total(found) FROM visit WHERE counted AND inspection IN (
+                SELECT inspection FROM link JOIN record ON record.no = record WHERE trader = trader_totals.no AND kind > 16
+            ))";
+        for upgraded in [false, true] {
+            let mut stores = [1, 9, 1000].map(|size| (size, Store::in_memory(KEY).unwrap()));
+            for round in 0..8_u8 {
+                // Some records come twice, and some after their links or their erasure.
+                let records = Vec::from_iter((0..90).map(|no| record(round * 25 + no % 80)));
+                let mut changes = Vec::from_iter((0..200).flat_map(|no| random_changes(u32::from(round) * 200 + no)));
+                changes.retain(|(_, change)| round % 2 == 1 || !matches!(change, Change::Erased(_)));
+                let erased_together = (0..70)
+                    .filter(|_| round % 4 == 1)
+                    .map(|no| record(round * 25 + no).id());
+                changes.extend(erased_together.map(|id| (Timestamp(0), Change::Erased(id))));
+                let [single, small, large] = stores.each_mut().map(|(size, store)| {
+                    match round {
+                        0 if upgraded => store.upgrade().unwrap(),
+                        4 => store.reset_log_state().unwrap(),
+                        _ => {}
+                    }
+                    records.chunks(*size).for_each(|batch| store.put(batch).unwrap());
+                    changes
+                        .chunks(*size)
+                        .for_each(|batch| store.apply(batch, Cursor::default()).unwrap());
+                    assert_eq!(store.check().unwrap(), []);
+                    assert_eq!(store.statements().first(wrong_totals, [], |_| Ok(())).unwrap(), None);
+                    log_state(store)
+                });
+                assert_eq!([&small, &large], [&single; 2], "round {round}");
+            }
+        }
+    }
+
+    #[test]
+    fn earlier_releases_still_index_through_the_stored_triggers() {
+        let directory = tempfile::tempdir().unwrap();
+        let mut store = Store::open(directory.path(), KEY).unwrap();
+        store.upgrade().unwrap();
+        (0..200).for_each(|seed| random_write(&mut store, seed));
+        drop(store);
+        let writes = "INSERT INTO record (id, erased) VALUES (zeroblob(32), 1); DELETE FROM appearance";
+        crate::files::connect(directory.path())
+            .unwrap()
+            .execute_batch(writes)
             .unwrap();
+        let mut store = Store::open(directory.path(), KEY).unwrap();
+        assert_eq!(store.get(Digest([0; 32])).unwrap(), Lookup::Erased);
+        assert_eq!(store.check().unwrap(), []);
     }
 
     #[test]

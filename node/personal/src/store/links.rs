@@ -3,9 +3,12 @@
 
 use portcullis_domain::id::{Digest, InspectionNo, Timestamp};
 use rusqlite::params;
+use rusqlite::types::ValueRef::Integer;
 
-use super::{Store, erase_content, position};
+use super::visits::{NewVisit, PendingVisits};
+use super::{Store, appearances, erase, insert, position, rows};
 use crate::error::Error;
+use crate::postings::{self, Space};
 use crate::statements::Statements;
 
 /// - `visit` lists the inspections that have records. A visit's retention period starts at `last_ms`, and the visit is
@@ -14,8 +17,8 @@ use crate::statements::Statements;
 ///   the owner ends.
 /// - `pair` links the records of the same party, and each scan's record to its plates and staff. Both directions are
 ///   stored.
-/// - `appearance` lists each trader's inspections. Triggers maintain the trader's totals, so reading a history needs no
-///   table scan.
+/// - `appearance` lists each trader's inspections. The trader's totals follow it, so reading a history needs no table
+///   scan.
 pub(crate) const SCHEMA: &str = "
     CREATE TABLE link (record INTEGER, inspection INTEGER, PRIMARY KEY (record, inspection)) WITHOUT ROWID;
     CREATE INDEX link_by_inspection ON link (inspection);
@@ -54,12 +57,8 @@ pub(crate) const APPEARANCE_INSERT_TRIGGER: &str = "
         ) WHERE no = NEW.trader;
     END;";
 
-/// Adds the `appearance` rows for a party record. Requires both the record and its link, which can arrive in either
-/// order.
-pub(crate) const INSERT_APPEARANCES: &str = "
-    INSERT OR IGNORE INTO appearance (trader, inspection)
-    SELECT trader, inspection FROM record JOIN link ON link.record = record.no
-    WHERE no = ? AND kind > 16 AND trader IS NOT NULL";
+/// Finds expired owners. Releases up to 0.6.0 do not create this index, but keep it up to date.
+pub(crate) const EXPIRY_INDEX: &str = "CREATE INDEX IF NOT EXISTS standing_by_age ON standing (last_ms)";
 
 /// The store's position in the decision log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -132,8 +131,18 @@ impl Store {
     pub fn apply(&mut self, changes: &[(Timestamp, Change)], cursor: Cursor) -> Result<(), Error> {
         // No sync is needed: a power loss rolls back the cursor together with the changes, so they are applied again.
         self.write(false, |sql| {
-            for (at, change) in changes {
-                apply(sql, saturating_i64(at.0), change)?;
+            // Changes are grouped by table, but never moved past an erasure.
+            let erased_id = |(_, change): &(Timestamp, Change)| match change {
+                Change::Erased(id) => Some(*id),
+                _ => None,
+            };
+            for run in changes.chunk_by(|first, next| erased_id(first).is_some() == erased_id(next).is_some()) {
+                erase::leave_tombstones(sql, &Vec::from_iter(run.iter().filter_map(erased_id)))?;
+                apply_to_visits(sql, run)?;
+                link(sql, run)?;
+                for (at, change) in run {
+                    apply_to_record(sql, saturating_i64(at.0), change)?;
+                }
             }
             sql.run(
                 "UPDATE state SET next_entry = ?, linking = ?",
@@ -146,14 +155,22 @@ impl Store {
     /// the start.
     pub fn reset_log_state(&mut self) -> Result<(), Error> {
         self.write(true, |sql| {
+            let missing = "SELECT id, no FROM record WHERE cell IS NULL AND erased = 0";
+            let missing = sql.all(missing, [], |row| Ok((Digest(row.get(0)?), row.get(1)?)))?;
+            erase::delete_rows(sql, &missing)?;
+            if postings::are_in_use(sql)? {
+                let clear_index = "DELETE FROM posting WHERE level IN (SELECT no FROM level) AND space = ?";
+                sql.run(clear_index, [Space::InspectionByTrader as u8])?;
+                sql.run("DELETE FROM visit_buffer", [])?;
+            }
             [
                 "DELETE FROM appearance",
                 "DELETE FROM link",
                 "DELETE FROM pair",
                 "DELETE FROM visit",
                 "DELETE FROM standing",
-                "DELETE FROM record WHERE cell IS NULL AND erased = 0",
-                "UPDATE record SET referenced = 0, dismissed = 0",
+                "UPDATE OR FAIL trader SET visits = 0, examinations = 0, finds = 0 WHERE visits OR examinations OR finds",
+                "UPDATE OR FAIL record SET referenced = 0, dismissed = 0 WHERE referenced OR dismissed",
                 "UPDATE state SET next_entry = 0, linking = 0",
             ]
             .into_iter()
@@ -163,60 +180,109 @@ impl Store {
     }
 }
 
-/// Links a record to an inspection. This runs for every party of every announcement, so it looks up `id` only once.
-fn link(sql: &mut Statements<'_>, at_ms: i64, inspection: i64, id: Digest) -> Result<(), Error> {
-    let known: Option<(i64, bool, bool, Option<i64>)> = sql.first(
-        "SELECT no, referenced, erased, iif(kind > 16, trader, NULL) FROM by_id WHERE prefix = substr(?1, 1, 4) AND id = ?1",
-        [&id.0[..]],
-        |row| row.try_into(),
-    )?;
-    let (record, referenced, erased, trader) = match known {
-        Some(known) => known,
-        None => {
-            let insert_placeholder = "INSERT OR FAIL INTO record (id, referenced) VALUES (?, 1)";
-            (sql.insert(insert_placeholder, [&id.0[..]])?, true, false, None)
+/// Applies the changes to the `visit` table.
+fn apply_to_visits(sql: &mut Statements<'_>, changes: &[(Timestamp, Change)]) -> Result<(), Error> {
+    let mut pending = PendingVisits::default();
+    for (at, change) in changes {
+        let at_ms = saturating_i64(at.0);
+        let mut update = |assignment, no: &InspectionNo, value: i64| {
+            pending.flush(sql)?;
+            let traders = appearances::find(sql, &[saturating_i64(no.0)].into())?;
+            appearances::add_to_totals(sql, &traders, -1)?;
+            sql.run(assignment, [value, saturating_i64(no.0)])?;
+            appearances::add_to_totals(sql, &traders, 1)
+        };
+        match change {
+            Change::Visit {
+                no,
+                container,
+                exercise,
+            } => {
+                let visit = NewVisit {
+                    container,
+                    first_ms: at_ms,
+                    counted: !exercise,
+                };
+                pending.register(sql, saturating_i64(no.0), visit)?;
+            }
+            Change::Linked(no, _) => pending.touch(saturating_i64(no.0), at_ms, true),
+            Change::Departed(no) => pending.touch(saturating_i64(no.0), at_ms, false),
+            Change::Withdrawn(no) => update(
+                "UPDATE visit SET last_ms = ?, counted = 0 WHERE inspection = ?",
+                no,
+                at_ms,
+            )?,
+            Change::Examined(no, found) => update(
+                "UPDATE visit SET examined = 1, found = ? WHERE inspection = ?",
+                no,
+                (*found).into(),
+            )?,
+            Change::Seized(no, seized) => {
+                pending.flush(sql)?;
+                let set_seized = "UPDATE visit SET seized = ? WHERE inspection = ?";
+                sql.run(set_seized, params![seized, saturating_i64(no.0)])?;
+            }
+            _ => {}
         }
-    };
-    if !referenced {
-        sql.run("UPDATE OR FAIL record SET referenced = 1 WHERE no = ?", [record])?;
     }
-    if !erased {
-        sql.run("INSERT OR IGNORE INTO link VALUES (?, ?)", [record, inspection])?;
+    pending.flush(sql)
+}
+
+/// Applies the changes that link records to inspections and to each other.
+fn link(sql: &mut Statements<'_>, changes: &[(Timestamp, Change)]) -> Result<(), Error> {
+    let (mut links, mut pairs, mut owned) = (Vec::new(), Vec::new(), Vec::new());
+    for (_, change) in changes {
+        match change {
+            Change::Linked(no, id) => links.push((*id, saturating_i64(no.0))),
+            Change::Paired(one, other) => pairs.extend([(*one, *other), (*other, *one)]),
+            Change::Standing { id, .. } => owned.push(*id),
+            _ => {}
+        }
     }
-    sql.run(
-        "UPDATE OR FAIL visit SET last_ms = ?1, live = 1 WHERE inspection = ?2 AND NOT (live AND last_ms = ?1)",
-        [at_ms, inspection],
-    )?;
-    trader.map_or(Ok(()), |trader| {
+    // A pair needs both rows, also for records that have an owner instead of a visit and have not arrived yet.
+    let referenced_ids = || links.iter().map(|(id, _)| *id).chain(owned.iter().copied());
+    let ids = referenced_ids().chain(pairs.iter().map(|(id, _)| *id));
+    let mut records = rows::find_for_linking(sql, ids.collect())?;
+    insert::add_missing(sql, referenced_ids(), &mut records)?;
+
+    let mut links = Vec::from_iter(links.iter().map(|(id, inspection)| (&records[id], *inspection)));
+    links.sort_unstable_by_key(|(record, inspection)| (record.no, *inspection));
+    let unreferenced = Vec::from_iter(
+        links
+            .iter()
+            .filter_map(|(record, _)| (!record.referenced).then_some(record.no)),
+    );
+    for adjacent in unreferenced.chunk_by(|no, next| next - no <= 1) {
+        let range = [adjacent[0], adjacent[adjacent.len() - 1]];
         sql.run(
-            "INSERT OR IGNORE INTO appearance (trader, inspection) VALUES (?, ?)",
-            [trader, inspection],
-        )
-    })
-}
-
-/// Returns a record's row number, inserting the row if the record is unknown.
-fn find_or_add(sql: &mut Statements<'_>, id: Digest) -> Result<i64, Error> {
-    match position(sql, id)? {
-        Some(no) => Ok(no),
-        None => sql.insert("INSERT OR FAIL INTO record (id) VALUES (?)", [&id.0[..]]),
+            "UPDATE OR FAIL record SET referenced = 1 WHERE no BETWEEN ? AND ?",
+            range,
+        )?;
     }
+    links.retain(|(record, _)| !record.erased);
+    let link_rows = links
+        .iter()
+        .map(|(record, inspection)| [Integer(record.no), Integer(*inspection)]);
+    sql.run_for_rows("INSERT OR IGNORE INTO link {rows}", link_rows)?;
+    let number = |id: &Digest| records.get(id).map(|record| Integer(record.no));
+    let pair_rows = pairs
+        .iter()
+        .filter_map(|(one, other)| Some([number(one)?, number(other)?]));
+    sql.run_for_rows("INSERT OR IGNORE INTO pair {rows}", pair_rows)?;
+    let parties = links
+        .iter()
+        .filter_map(|(record, inspection)| Some((*inspection, record.party?)));
+    appearances::add(sql, parties.collect())
 }
 
-fn apply(sql: &mut Statements<'_>, at_ms: i64, change: &Change) -> Result<(), Error> {
+/// Applies a change of ownership or a dismissal. Ignores other changes.
+fn apply_to_record(sql: &mut Statements<'_>, at_ms: i64, change: &Change) -> Result<(), Error> {
     const END_OWNERSHIP: &str = "UPDATE standing SET owner = NULL, last_ms = ? WHERE owner = ?";
     match change {
-        Change::Visit { no, container, exercise } => sql.run(
-            "INSERT OR IGNORE INTO visit (inspection, container, first_ms, last_ms, counted) VALUES (?1, ?2, ?3, ?3, ?4)",
-            params![saturating_i64(no.0), container, at_ms, !exercise],
-        ),
-        Change::Linked(no, id) => link(sql, at_ms, saturating_i64(no.0), *id),
-        Change::Paired(one, other) => match position(sql, *one)?.zip(position(sql, *other)?) {
-            Some(pair) => sql.run("INSERT OR IGNORE INTO pair VALUES (?1, ?2), (?2, ?1)", pair),
-            None => Ok(()),
-        },
         Change::Standing { id, owner, until } => {
-            let record = find_or_add(sql, *id)?;
+            let mut known = rows::find(sql, &[*id].into())?;
+            insert::add_missing(sql, std::iter::once(*id), &mut known)?;
+            let record = known[id].no;
             sql.run("UPDATE record SET referenced = 1 WHERE no = ?", [record])?;
             sql.run(END_OWNERSHIP, params![at_ms, owner])?;
             sql.run(
@@ -225,35 +291,10 @@ fn apply(sql: &mut Statements<'_>, at_ms: i64, change: &Change) -> Result<(), Er
             )
         }
         Change::Ended(owner) => sql.run(END_OWNERSHIP, params![at_ms, owner]),
-        Change::Departed(no) => {
-            sql.run("UPDATE visit SET last_ms = ? WHERE inspection = ?", [at_ms, saturating_i64(no.0)])
-        }
-        Change::Withdrawn(no) => {
-            let withdraw = "UPDATE visit SET last_ms = ?, counted = 0 WHERE inspection = ?";
-            sql.run(withdraw, [at_ms, saturating_i64(no.0)])
-        }
-        Change::Examined(no, found) => {
-            sql.run("UPDATE visit SET examined = 1, found = ? WHERE inspection = ?", params![found, saturating_i64(no.0)])
-        }
-        Change::Seized(no, seized) => {
-            sql.run("UPDATE visit SET seized = ? WHERE inspection = ?", params![seized, saturating_i64(no.0)])
-        }
         Change::Dismissed(id) => {
             let record = position(sql, *id)?;
             sql.run("UPDATE record SET dismissed = 1 WHERE no = ?", [record])
         }
-        Change::Erased(id) => {
-            erase_content(sql, *id)?;
-            let record = find_or_add(sql, *id)?;
-            [
-                "UPDATE record SET erased = 1 WHERE no = ?",
-                "UPDATE visit SET live = 0 FROM link WHERE link.record = ? AND visit.inspection = link.inspection
-                 AND NOT EXISTS (SELECT 1 FROM link AS other WHERE other.inspection = link.inspection AND other.record != link.record)",
-                "DELETE FROM link WHERE record = ?",
-                "DELETE FROM standing WHERE record = ?",
-            ]
-            .into_iter()
-            .try_for_each(|statement| sql.run(statement, [record]))
-        }
+        _ => Ok(()),
     }
 }

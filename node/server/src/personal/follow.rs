@@ -69,6 +69,8 @@ impl LogApplier {
 }
 
 impl Consumer for LogApplier {
+    const BATCH_ENTRIES: usize = 8192;
+
     async fn resume(&mut self, _: u64) -> anyhow::Result<u64> {
         let shared = &self.personal.0;
         self.saved_cursor = shared.replica.with_store(|store| store.cursor()).await?;
