@@ -15,6 +15,7 @@ const SERVER: &str = "node/server/src";
 const EXCEPTIONS: &[(&str, &str, &str)] = &[
     ("actor_ports.rs", "decode", "implements the actors' decoder port by calling wire"),
     ("custody.rs", "encode", "looks up a container's terminal in the log; wire encodes the event"),
+    ("heartbeat/indexes.rs", "building_indexes", "reads live task cursors and heartbeats"),
     ("link/mod.rs", "close_frame", "builds a frame that wire encodes"),
     ("link/mod.rs", "hello_frame", "builds a frame from the server's `LinkIdentity`; wire encodes it"),
     ("login/provider.rs", "encode_form", "builds a URL-encoded form, which is not protobuf"),

@@ -56,7 +56,11 @@ async fn run_search(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result
     let (mut groups, mut invalid_text_error, mut is_incomplete) = (Vec::new(), None, false);
     if frame.may_call("SearchService/SearchInspections") {
         if let Some(number) = plan.inspection {
-            groups.extend(find_by_case_number(api, number).await?);
+            match find_by_case_number(api, number).await {
+                // The digits may also be part of a container number, which can be found without the history index.
+                Err(FormError::Node(status)) if status.code() == Code::Unavailable => is_incomplete = true,
+                found => groups.extend(found?),
+            }
         }
         for (scope, request) in &plan.searches {
             // Only customs roles may search by find, threat or officer. `request.found` filters for cases with a find.

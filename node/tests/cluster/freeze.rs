@@ -1,5 +1,7 @@
 //! A restored cluster reports no container as released until two officers confirm the recovery.
 
+mod indexing;
+
 use portcullis_config::policy_to_toml;
 use portcullis_domain::id::ClusterId;
 use portcullis_domain::message::ToDevice;
@@ -40,6 +42,12 @@ pub(crate) async fn back_up(cluster: &Cluster) -> String {
 
 /// Restores `backup` over the node's data and starts it as a new cluster at the same address.
 pub(crate) async fn restore(cluster: &mut Cluster, backup: &str) {
+    restore_data_dir(cluster, backup).await;
+    cluster.node(1).start();
+    run(cluster, "cluster wait").await.ok_json();
+}
+
+async fn restore_data_dir(cluster: &mut Cluster, backup: &str) {
     cluster.kill_all().await;
     let (node, id) = (&cluster.nodes[&1], ClusterId(rand::random()));
     std::fs::remove_dir_all(node.data_dir()).unwrap();
@@ -53,8 +61,6 @@ pub(crate) async fn restore(cluster: &mut Cluster, backup: &str) {
     .await
     .ok_json();
     cluster.id = id;
-    cluster.node(1).start();
-    run(cluster, "cluster wait").await.ok_json();
 }
 
 async fn confirm(cluster: &Cluster, officer: &str) -> CommandOutput {

@@ -286,6 +286,37 @@ async fn threshold_persists_across_imports_and_lowering_it_rescreens() {
     wait_for_stage(&port, EARLIER, "under_review").await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: screening"]
+async fn only_a_listed_collector_raises_an_alarm_right_after_a_restart() {
+    let mut port = selective_port().await;
+    let others = String::from_iter((0..20_000).map(|number| format!("Brellik Marine {number}\n")));
+    import(&port, &format!("Name\nDorvath Haulage\n{others}"), &[])
+        .await
+        .ok_json();
+    let exits = [(EARLIER, "Honest Trucks"), (LATER, "Dorvath Haulage")];
+    for (container, _) in exits {
+        announce_with_importer(&port, container, "Honest Cocoa BV").await;
+        wait_for_stage(&port, container, "released").await;
+    }
+    restart_days_later(&mut port, 0).await;
+    for (container, haulier) in exits {
+        eventually("the exit is recorded", async || {
+            let exit = port
+                .run_as(TERMINAL, &["inspection", "exit", container, "--haulier", haulier])
+                .await;
+            (exit.code == Some(0)).then_some(()).ok_or(exit.stderr)
+        })
+        .await;
+    }
+    wait_for_alarm_state(&port, &format!("collector:{LATER}"), true).await;
+    let alarms = port.run_as(BEN, &["alarm", "ls"]).await.stdout;
+    assert!(
+        alarms.contains("matches a watch list") && !alarms.contains(EARLIER),
+        "{alarms}"
+    );
+}
+
 async fn import(port: &TestSeaport, csv: &str, options: &[&str]) -> CommandOutput {
     let file = port.path("local.csv");
     std::fs::write(&file, csv).unwrap();

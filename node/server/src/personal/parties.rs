@@ -20,7 +20,7 @@ use crate::closed;
 /// History queries may be this stale, so that selecting several containers in a row does not wait for the replica each
 /// time.
 const MAX_HISTORY_STALENESS: Duration = Duration::from_millis(50);
-/// A replica that is this many entries behind is being rebuilt, so the selection of containers does not wait for it.
+/// A replica that is this many entries behind is being rebuilt, so a brief wait for it would be in vain.
 const SELECTION_LAG_LIMIT: u64 = 100_000;
 /// A case is shown without names while the replica is this many entries behind.
 const DISPLAY_LAG_LIMIT: u64 = 10_000;
@@ -198,13 +198,9 @@ impl PersonalData {
             .await
     }
 
-    /// Whether the replica is still behind the log after a brief wait. False if it is faulty or being rebuilt.
+    /// Whether the replica is being rebuilt, or is still behind the log after a brief wait. False if it is faulty.
     pub(crate) async fn is_lagging(&self) -> bool {
-        let log_size = *self.0.consensus.watch_log_size().borrow();
-        let applied = *self.0.applied_log_size.borrow();
-        self.fault().is_none()
-            && log_size < applied + SELECTION_LAG_LIMIT
-            && self.wait_caught_up(log_size).await.is_err()
+        self.fault().is_none() && !self.try_to_catch_up().await
     }
 
     async fn try_to_catch_up(&self) -> bool {

@@ -1,5 +1,6 @@
 //! Computes the published risk indicators of a selection, and maintains the trade profiles that some of them need.
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -23,6 +24,7 @@ const LOAD_RETRY_INTERVAL: Duration = Duration::from_secs(5);
 pub(super) struct IndicatorScorer {
     vague_goods: VagueGoods,
     profiles: Mutex<TradeProfiles>,
+    is_loaded: AtomicBool,
     /// `None` on a simulated disk.
     index: Option<SearchIndex>,
 }
@@ -38,8 +40,14 @@ impl IndicatorScorer {
         Self {
             vague_goods: VagueGoods::new(vague_terms),
             profiles: Mutex::default(),
+            is_loaded: AtomicBool::new(index.is_none()),
             index,
         }
+    }
+
+    /// Whether the profiles include the loads in the search index.
+    pub(super) fn is_loaded(&self) -> bool {
+        self.is_loaded.load(Ordering::Relaxed)
     }
 
     /// Adds a container's indicators to its inputs, and its load to the profiles. A name or history that cannot be read
@@ -71,7 +79,7 @@ impl IndicatorScorer {
         }
     }
 
-    /// Fills the profiles from the search index, once a policy needs them. Selection does not wait for this.
+    /// Fills the profiles from the search index, once a policy needs them. Selection waits for this only during a freeze.
     pub(super) async fn load_profiles(self: &Arc<Self>, consensus: &Consensus) {
         let Some(index) = &self.index else { return };
         loop {
@@ -86,7 +94,7 @@ impl IndicatorScorer {
                     })
                 });
                 match loaded.await {
-                    Ok(_) => return,
+                    Ok(_) => return self.is_loaded.store(true, Ordering::Relaxed),
                     Err(error) => tracing::debug!(?error, "the trade profiles cannot be loaded yet"),
                 }
             }

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use portcullis_domain::id::InspectionNo;
 use tokio::time::Instant;
 
-/// Maximum number of inspections in progress per class.
-const IN_PROGRESS_MAX: usize = 128;
+/// Maximum number of inspections in progress per class. Enough for a full batch in each stage of the worker.
+const IN_PROGRESS_MAX: usize = 256;
 
 /// The reason an inspection is queued. Each class has its own concurrency limit, so neither can starve the other.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

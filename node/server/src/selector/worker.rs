@@ -1,4 +1,6 @@
 //! Follows the ledger, gathers the inputs of many inspections at once, and proposes their selections in batches.
+//!
+//! Gathering, proving the random draws and committing form a pipeline, whose stages run in parallel.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -31,8 +33,7 @@ use crate::tasks;
 const TICK_INTERVAL: Duration = Duration::from_millis(250);
 /// Maximum number of selections per proposal.
 const MAX_BATCH_SIZE: usize = 64;
-/// Batches of at least this size run in `block_in_place`, because the proof of each container's random draw takes a
-/// fraction of a millisecond.
+/// Batches of at least this size are evaluated in `block_in_place`.
 const BLOCKING_BATCH_THRESHOLD: usize = 8;
 /// Grace period after the first failure for a container awaiting selection. If an attempt started after this period
 /// also fails, the container goes to review.
@@ -84,6 +85,8 @@ struct Worker<'a> {
     delayed: watch::Sender<BTreeSet<InspectionNo>>,
     gathering: FuturesUnordered<BoxFuture<'a, Job>>,
     ready: Vec<Job>,
+    /// At most one batch, so that proofs take one CPU and the next batch fills meanwhile.
+    proving: FuturesUnordered<BoxFuture<'a, Vec<Job>>>,
     proposing: FuturesUnordered<BoxFuture<'a, Vec<(Job, bool)>>>,
 }
 
@@ -113,16 +116,18 @@ pub(super) async fn run(
         delayed,
         gathering: FuturesUnordered::new(),
         ready: Vec::new(),
+        proving: FuturesUnordered::new(),
         proposing: FuturesUnordered::new(),
     };
     loop {
-        let busy = !worker.ready.is_empty() || worker.queue.is_ready();
-        let mut inputs_changed = false;
+        let busy = (!worker.ready.is_empty() && worker.proving.is_empty()) || worker.queue.is_ready();
+        let (mut inputs_changed, mut proved) = (false, Vec::new());
         tokio::select! {
             biased;
             Ok(()) = lists.changed() => inputs_changed = true,
             Ok(()) = keys.changed() => inputs_changed = true,
             Some(results) = worker.proposing.next() => worker.handle_proposal_results(results),
+            Some(jobs) = worker.proving.next() => proved = jobs,
             Some(job) = worker.gathering.next() => worker.ready.push(job),
             () = std::future::ready(()), if busy => {}
             Ok(()) = log.changed(), if worker.selective => {}
@@ -139,7 +144,8 @@ pub(super) async fn run(
             let ledger = Arc::clone(&selector.consensus.view().ledger);
             worker.queue_changes(&ledger, inputs_changed);
             worker.dispatch(&ledger);
-            worker.propose(&ledger);
+            worker.propose(&ledger, proved);
+            worker.prove_or_propose(&ledger);
         }
         tokio::task::yield_now().await;
     }
@@ -219,6 +225,14 @@ impl Worker<'_> {
                 self.queue.done(no);
                 continue;
             }
+            let awaiting = ledger.awaits_selection(case);
+            let ranking_policy = ranking_policy(ledger).filter(|_| awaiting);
+            // A freeze releases nothing, so waiting for the profiles delays no release.
+            if ranking_policy.is_some() && ledger.is_frozen() && !self.selector.indicators.is_loaded() {
+                self.queue.retry(no, started + 4 * TICK_INTERVAL);
+                self.queue.done(no);
+                continue;
+            }
             let mut job = Job {
                 case: Arc::clone(case),
                 generation: self.generation,
@@ -234,7 +248,6 @@ impl Worker<'_> {
             } else {
                 Arc::clone(&self.lists)
             };
-            let awaiting = ledger.awaits_selection(case);
             let needs_history = has_selection_policy && awaiting;
             let needs_bill_search = has_held_bills && awaiting;
             // Partners must always be checked: an empty list of unchecked partners means that all of them responded.
@@ -244,7 +257,6 @@ impl Worker<'_> {
                 continue;
             }
             let (selector, personal) = (self.selector, &self.selector.personal);
-            let ranking_policy = ranking_policy(ledger).filter(|_| awaiting);
             self.gathering.push(Box::pin(async move {
                 if !lists.is_empty() || needs_history {
                     job.gathered = gather(personal, &job.case, &lists, needs_history).await;
@@ -274,9 +286,34 @@ impl Worker<'_> {
         }
     }
 
-    /// Proposes one batch of the gathered inputs, leaving out those that would change nothing.
-    fn propose(&mut self, ledger: &Ledger) {
-        let batch: Vec<Job> = self.ready.drain(..self.ready.len().min(MAX_BATCH_SIZE)).collect();
+    /// Takes the next batch of gathered inputs. Starts proving its draws, or proposes it if it has none.
+    fn prove_or_propose(&mut self, ledger: &Ledger) {
+        if !self.proving.is_empty() {
+            return;
+        }
+        let mut batch: Vec<Job> = self.ready.drain(..self.ready.len().min(MAX_BATCH_SIZE)).collect();
+        // A job with incomplete inputs is usually retried, which would waste its proof.
+        let draw_input = |job: &Job| {
+            ledger
+                .draw_input(&job.case)
+                .filter(|_| !job.gathered.problems.any() && !job.gathered.lacks_history)
+        };
+        let (inputs, key) = (Vec::from_iter(batch.iter().map(draw_input)), self.key.borrow().clone());
+        let Some((_, secret)) = key.filter(|_| inputs.iter().any(Option::is_some)) else {
+            return self.propose(ledger, batch);
+        };
+        let proofs = inputs.into_iter().map(move |input| Some(secret.prove(&input?)));
+        let proofs = tokio::spawn(async move { block_in_place(|| Vec::from_iter(proofs)) });
+        self.proving.push(Box::pin(async move {
+            for (job, proof) in batch.iter_mut().zip(proofs.await.unwrap_or_default()) {
+                job.gathered.inputs.proof = proof;
+            }
+            batch
+        }));
+    }
+
+    /// Proposes a batch, leaving out the inputs that are outdated or would change nothing.
+    fn propose(&mut self, ledger: &Ledger, batch: Vec<Job>) {
         let is_large = batch.len() >= BLOCKING_BATCH_THRESHOLD;
         let decide = || -> (Vec<Job>, Vec<ClusterCommand>) {
             batch
@@ -334,8 +371,13 @@ impl Worker<'_> {
                 return None;
             }
         }
+        if problems.slow && can_defer_hits(ledger) {
+            inputs.hits.clear();
+        }
         inputs.unscreened = problems.failed && grace_expired;
-        if let Some(input) = ledger.draw_input(case) {
+        if inputs.proof.is_none()
+            && let Some(input) = ledger.draw_input(case)
+        {
             inputs.proof = self.key.borrow().as_ref().map(|(_, secret)| secret.prove(&input));
         }
         // A container may be released on its documents alone only once every list is indexed. All inspections are
@@ -398,4 +440,11 @@ impl Worker<'_> {
         }
         self.queue.done(job.case.no);
     }
+}
+
+/// Whether hits can wait for a store that is being rebuilt, and so may lack their dismissals. That holds during a freeze,
+/// unless a list has been imported since the restore.
+fn can_defer_hits(ledger: &Ledger) -> bool {
+    let recovery = ledger.recovery().filter(|_| ledger.is_frozen());
+    recovery.is_some_and(|recovery| ledger.watch_lists().all(|list| list.at < recovery.at))
 }

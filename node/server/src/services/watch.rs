@@ -8,7 +8,6 @@ use futures::future::ready;
 use futures::stream::BoxStream;
 use futures::{FutureExt as _, Stream, StreamExt, stream};
 use portcullis_consensus::View;
-use portcullis_domain::codec;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::id::{EntryNo, InspectionNo};
@@ -172,7 +171,11 @@ impl Watcher {
         let item = match item {
             Item::Leaf(read) => {
                 let (entry, bytes) = read.map_err(|error| super::read_error_status(&error))?;
-                let leaf = codec::from_bytes::<Leaf>(&bytes)
+                let leaf = self
+                    .core
+                    .consensus
+                    .leaf_cache()
+                    .decode(entry, &bytes)
                     .map_err(|error| portcullis_wire::status::internal(&format!("entry {entry}: {error}")))?;
                 let event = self.encode_if_matching(EntryNo(entry), &leaf).await?;
                 self.next_entry = entry + 1;
