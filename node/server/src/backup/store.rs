@@ -13,19 +13,26 @@
 
 mod access_log;
 mod backup_record;
+mod baseline;
 mod delta;
 mod download;
+#[cfg(test)]
+mod incremental_tests;
 mod inventory;
+mod personal_index;
 #[cfg(test)]
 mod protected_tests;
 mod prune;
+mod readings;
 mod records;
 mod restore_test;
+mod scrub;
 mod segments;
+mod spool;
 mod state;
 mod upload;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -38,9 +45,9 @@ use portcullis_config::ArchiveSection;
 use portcullis_domain::id::{ClusterId, Digest};
 
 pub use self::backup_record::BackupRecord;
-use self::backup_record::RecordError;
+use self::backup_record::{FORMAT_FILES, RecordError};
 pub use self::upload::UploadReport;
-use super::CACHE_DIR;
+use super::{CACHE_DIR, create_private_dir, list_dir};
 use crate::archive::transfer::{self, is_cold, with_default_timeout};
 
 const DAY_MS: u64 = 24 * 3600 * 1000;
@@ -242,15 +249,40 @@ impl Store {
 
     /// Lists the backups of one cluster.
     async fn catalog(&self, cluster: &str) -> anyhow::Result<Catalog> {
+        self.cached_catalog(cluster, None).await
+    }
+
+    /// Like [`catalog`](Self::catalog), but keeps copies of a bucket's records in `cache`, named by their ETags.
+    async fn cached_catalog(&self, cluster: &str, cache: Option<&Path>) -> anyhow::Result<Catalog> {
+        let cache = cache
+            .filter(|_| !self.is_directory())
+            .map(|cache| cache.join("records"));
+        let mut stale = BTreeSet::new();
+        if let Some(cache) = &cache {
+            create_private_dir(cache)?;
+            stale.extend(list_dir(cache)?.iter().map(|name| cache.join(name)));
+        }
         let mut records = self.objects_under(&format!("{cluster}/backups")).await?;
         records.retain(|key, _| key.ends_with(".json"));
         let mut catalog = Catalog::default();
-        for key in records.into_keys() {
-            match self
-                .get_or_empty_if_cold(&key)
-                .await?
-                .map(|record| BackupRecord::parse(&key, &record))
+        for (key, object) in records {
+            let copy = cache.as_ref().zip(inventory::fingerprint_of(&object));
+            let copy = copy.map(|(cache, fingerprint)| cache.join(fingerprint.to_string()));
+            // A record in format 1 may lack a checksum, so its copy cannot be trusted.
+            if let Some(copy) = &copy
+                && stale.remove(copy)
+                && let Ok(backup) = BackupRecord::parse(&key, &std::fs::read(copy).unwrap_or_default())
+                && backup.format != FORMAT_FILES
             {
+                catalog.backups.push(backup);
+                continue;
+            }
+            let record = self.get_or_empty_if_cold(&key).await?;
+            if let Some((copy, record)) = copy.zip(record.as_ref()) {
+                // Without a valid copy, the record is downloaded again.
+                let _ = std::fs::write(copy, record);
+            }
+            match record.map(|record| BackupRecord::parse(&key, &record)) {
                 Some(Ok(backup)) => catalog.backups.push(backup),
                 Some(Err(RecordError::Damaged)) => catalog.damaged.push(key),
                 Some(Err(RecordError::NewerFormat)) => {
@@ -259,6 +291,9 @@ impl Store {
                 // Another node has just pruned it.
                 None => {}
             }
+        }
+        for copy in stale {
+            let _ = std::fs::remove_file(copy);
         }
         Ok(catalog)
     }

@@ -439,6 +439,45 @@ async fn pruning_removes_erased_data_but_keeps_all_access_logs() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: backup"]
+async fn erasure_reaches_an_old_segment_and_other_segments_are_not_read() {
+    const FILLER: &[u8] = b"filler of an old segment";
+    let mut site = Site::start(1).await;
+    site.cluster.node(1).stop().await;
+    // Each of these records is large enough to end a segment.
+    let personal_dir = site.data_dir().join("personal");
+    let mut personal = portcullis_personal::Store::open(&personal_dir, [0; 32]).unwrap();
+    for content in [vec![1; 600_000], FILLER.repeat(30_000), vec![2; 600_000]] {
+        personal.put([&portcullis_personal::Record::document(content)]).unwrap();
+    }
+    assert!(personal.checkpoint().unwrap());
+    drop(personal);
+    site.back_up().await.ok_json();
+
+    // Reading the second record would now fail the backup.
+    let database = personal_dir.join("records.sqlite");
+    let mut content = std::fs::read(&database).unwrap();
+    let offset = content.windows(FILLER.len()).position(|bytes| bytes == FILLER).unwrap();
+    for _ in ["damaged", "repaired"] {
+        content[offset] ^= 1;
+        std::fs::write(&database, &content).unwrap();
+        site.back_up().await.ok_json();
+    }
+    site.assert_restores_completely("$STORE").await;
+
+    site.cluster.node(1).start();
+    site.cluster.wait_until_ready().await;
+    site.run("inspection note MSKU1234565 later").await.ok_json();
+    site.back_up().await.ok_json();
+    site.run(&format!("privacy erase {PERSON_NAME} --force --reason request"))
+        .await
+        .ok_json();
+    site.back_up().await.ok_json();
+    assert_eq!(site.restore("$STORE").await["personal_records_missing"], 0);
+    assert!(files_containing_person_name(&site.path("restored/personal")).is_empty());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: backup"]
 async fn backups_from_two_nodes_in_one_store_are_all_restorable() {
     let site = Site::start(2).await;
     let back_up_node_2 = format!(

@@ -1,14 +1,17 @@
 //! Uploads and downloads the access log. The log is shared by all backups in a store: restoring an older backup must
 //! not hide later accesses, and pruning must not delete entries that the nodes have lost.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
+use std::time::SystemTime;
 
 use bytes::Bytes;
 use portcullis_domain::id::{Digest, NodeId};
+use serde::{Deserialize, Serialize};
 
 use super::backup_record::matches_digest_in_key;
 use super::inventory::Inventory;
+use super::segments::digest_prefix;
 use super::{BackupRecord, Store};
 use crate::backup::access_log::{DIRECTORY, all_day_files, incomplete_warning, is_day_file, merge_lines};
 use crate::backup::read_or_empty;
@@ -16,7 +19,23 @@ use crate::backup::read_or_empty;
 /// Target size of an uploaded piece. Each piece extends to the end of its last line.
 const PIECE_BYTES: usize = 64 << 10;
 
-fn prefix(backup: &BackupRecord) -> String {
+/// The daily files that a backup covers, by day and member.
+pub(super) type UploadedFiles = BTreeMap<String, UploadedFile>;
+
+#[derive(Default, Serialize, Deserialize)]
+pub(super) struct UploadedFile {
+    /// The file's length and modification time before it was read.
+    version: Option<(u64, SystemTime)>,
+    /// The total size of its pieces.
+    bytes: u64,
+    key_hashes: BTreeSet<u64>,
+}
+
+fn key_hash(key: &str) -> u64 {
+    digest_prefix(Digest::of(key.as_bytes()))
+}
+
+pub(super) fn prefix(backup: &BackupRecord) -> String {
     format!("{}/{DIRECTORY}/{}/", backup.cluster, backup.node)
 }
 
@@ -31,29 +50,48 @@ fn pieces(file: &[u8]) -> impl Iterator<Item = &[u8]> {
 }
 
 /// Uploads the pieces that the store lacks, and returns the total size of all pieces in bytes. Adds unreadable files to
-/// `damage`.
+/// `damage`. Skips unchanged files whose pieces are intact.
 pub(super) async fn upload(
     inventory: &Inventory<'_>,
     backup: &BackupRecord,
     data_dir: &Path,
+    files: &mut UploadedFiles,
     damage: &mut Vec<String>,
 ) -> anyhow::Result<u64> {
-    let mut bytes = 0;
+    let mut previous = std::mem::take(files);
     let mut record_warning = |error| damage.push(incomplete_warning(error));
     for file in all_day_files(data_dir, NodeId(backup.node))
         .map_err(&mut record_warning)
         .unwrap_or_default()
     {
-        let content = Bytes::from(
-            read_or_empty(&file.path)
-                .map_err(&mut record_warning)
-                .unwrap_or_default(),
-        );
+        let name = format!("{}/{}", file.name, file.node.0);
+        let file_prefix = format!("{}{name}-", prefix(backup));
+        let version = file
+            .path
+            .metadata()
+            .and_then(|file| Ok((file.len(), file.modified()?)))
+            .ok();
+        let intact: BTreeSet<u64> = inventory
+            .objects_with_prefix(file_prefix.clone())
+            .filter(|(key, _)| inventory.is_verified(key))
+            .map(|(key, _)| key_hash(key))
+            .collect();
+        let uploaded = previous.remove(&name).unwrap_or_default();
+        if version.is_some() && uploaded.version == version && uploaded.key_hashes.is_subset(&intact) {
+            files.insert(name, uploaded);
+            continue;
+        }
+        let Ok(content) = read_or_empty(&file.path).map(Bytes::from).map_err(&mut record_warning) else {
+            continue;
+        };
+        let uploaded = files.entry(name).or_default();
+        uploaded.version = version;
         for (number, piece) in Vec::from_iter(pieces(&content).enumerate()) {
-            let piece_prefix = format!("{}{}/{}-{number}-", prefix(backup), file.name, file.node.0);
+            let piece_prefix = format!("{file_prefix}{number}-");
             let key = format!("{piece_prefix}{}-{}", piece.len(), Digest::of(piece));
             inventory.ensure_uploaded(&key, content.slice_ref(piece)).await?;
-            bytes += piece.len() as u64;
+            uploaded.bytes += piece.len() as u64;
+            uploaded.key_hashes.insert(key_hash(&key));
             for (other_key, _) in Vec::from_iter(inventory.objects_with_prefix(piece_prefix)) {
                 // Delete an earlier version of the piece only if it is a prefix of this version.
                 let leading_bytes = other_key
@@ -66,11 +104,10 @@ pub(super) async fn upload(
             }
         }
     }
-    // `suspects` is set if a test restore has found damage in the store.
-    if inventory.suspects.is_some() {
+    if inventory.progress().reread_all {
         quarantine(inventory, &backup.cluster).await?;
     }
-    Ok(bytes)
+    Ok(files.values().map(|file| file.bytes).sum())
 }
 
 /// Quarantines corrupt pieces that this node could not replace. Otherwise, if their source node is gone, every test

@@ -1,31 +1,28 @@
 //! Tracks which objects in a store are intact during one backup, and uploads the rest.
 //!
 //! Downloading everything for every backup would overwhelm a slow link. The cache therefore records the size and ETag
-//! of each verified object, and an unchanged object is re-read only as part of a random sample. A directory store has
-//! no checksums of its own, so its objects are always re-read, except for readings.
+//! of each verified object, and an unchanged object is re-read only when the scrub reaches it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
-use anyhow::ensure;
+use anyhow::{Context as _, ensure};
 use bytes::Bytes;
-use object_store::ObjectMeta;
+use object_store::path::Path as Key;
+use object_store::{ObjectMeta, ObjectStoreExt as _};
 use portcullis_consensus::{Disk as _, StdDisk, blob_key};
 use portcullis_domain::id::Digest;
 
-use super::Store;
+use super::{Store, retry_once};
+use crate::archive::transfer::with_default_timeout;
 
 /// Cache file with the fingerprints of verified objects.
 const VERIFIED_FILE: &str = "verified";
 /// Cache file written when a test restore finds damage. The next backup then re-reads the readings whose digests it
 /// lists, and all objects that are not readings.
 pub(super) const SUSPECT_FILE: &str = "suspect";
-/// Mean size of the random sample that each backup re-verifies in a directory store.
-const DIRECTORY_SAMPLE_BYTES: f64 = 256e6;
-/// Mean size of the random sample that each backup re-verifies in a cloud bucket.
-const BUCKET_SAMPLE_BYTES: f64 = 2e6;
 /// Time limit for verifying stored readings. With an empty cache, verification could otherwise delay the log's backup
 /// by days.
 const READINGS_TIME_BUDGET: Duration = Duration::from_secs(600);
@@ -35,10 +32,9 @@ const MIN_TIER_TRANSITION_BYTES: u64 = 128 << 10;
 pub(super) struct Inventory<'a> {
     pub(super) store: &'a Store,
     pub(super) cache: PathBuf,
-    /// The cluster's objects before this backup.
+    /// The cluster's objects before this backup, except for readings and backup records.
     listed: BTreeMap<String, ObjectMeta>,
-    /// The probability that a verified object is read again.
-    pub(super) sample_rate: f64,
+    listed_readings: OnceLock<BTreeMap<String, ObjectMeta>>,
     /// The digests of the readings listed in [`SUSPECT_FILE`], or `None` if that file does not exist.
     pub(super) suspects: Option<BTreeSet<Digest>>,
     readings_deadline: OnceLock<Instant>,
@@ -51,8 +47,10 @@ pub(super) struct Progress {
     pub(super) uploaded_bytes: u64,
     /// Keys of the objects found to be missing or corrupt.
     pub(super) lost: BTreeSet<String>,
-    /// Number of stored readings left unverified because time ran out.
-    pub(super) unverified: u64,
+    /// Keys of the stored readings left unverified because time ran out.
+    pub(super) unverified: BTreeSet<String>,
+    /// Whether all objects but readings must be read again, because the store is known to have damage.
+    pub(super) reread_all: bool,
     /// The objects to delete once the backup is committed, oldest first.
     pub(super) superseded: Vec<String>,
     /// Whether any object was found in an archive tier. Archiving leaves the ETag unchanged, so every object must then
@@ -66,7 +64,7 @@ fn fingerprint(key: &str, size: u64, etag: Option<&str>) -> Option<Digest> {
     ))
 }
 
-fn fingerprint_of(object: &ObjectMeta) -> Option<Digest> {
+pub(super) fn fingerprint_of(object: &ObjectMeta) -> Option<Digest> {
     fingerprint(object.location.as_ref(), object.size, object.e_tag.as_deref())
 }
 
@@ -101,38 +99,73 @@ fn oldest_keys(listed: &BTreeMap<String, ObjectMeta>) -> Vec<String> {
     oldest.into_values().map(|object| object.location.to_string()).collect()
 }
 
+async fn list_without_readings(store: &Store, cluster: &str) -> anyhow::Result<BTreeMap<String, ObjectMeta>> {
+    let mut listed = BTreeMap::new();
+    for kind in ["looks", "personal", "state", "tlog"] {
+        listed.append(&mut store.objects_under(&format!("{cluster}/{kind}")).await?);
+    }
+    Ok(listed)
+}
+
 impl<'a> Inventory<'a> {
     pub(super) async fn load(store: &'a Store, cluster: &str, cache: &Path) -> anyhow::Result<Self> {
-        let listed = store.objects_under(cluster).await?;
-        let mut has_cold_objects = false;
-        for key in oldest_keys(&listed) {
-            has_cold_objects = has_cold_objects || store.is_cold(&key).await;
-        }
-        let known = read_digests(&cache.join(VERIFIED_FILE)).unwrap_or_default();
-        let verified = listed
-            .values()
-            .filter_map(fingerprint_of)
-            .filter(|hash| known.contains(hash))
-            .collect();
-        let bytes: f64 = listed.values().map(|object| object.size as f64).sum();
-        let sample_bytes = if store.is_directory() {
-            DIRECTORY_SAMPLE_BYTES
-        } else {
-            BUCKET_SAMPLE_BYTES
-        };
-        Ok(Self {
+        let suspects = read_digests(&cache.join(SUSPECT_FILE));
+        let inventory = Self {
             store,
             cache: cache.to_owned(),
-            listed,
-            sample_rate: sample_bytes / bytes.max(sample_bytes),
-            suspects: read_digests(&cache.join(SUSPECT_FILE)),
+            listed: list_without_readings(store, cluster).await?,
+            listed_readings: OnceLock::new(),
             readings_deadline: OnceLock::new(),
             progress: Mutex::new(Progress {
-                verified,
-                has_cold_objects,
+                verified: read_digests(&cache.join(VERIFIED_FILE)).unwrap_or_default(),
+                reread_all: suspects.is_some(),
                 ..Progress::default()
             }),
-        })
+            suspects,
+        };
+        inventory.detect_cold_objects(&inventory.listed).await;
+        Ok(inventory)
+    }
+
+    async fn detect_cold_objects(&self, listed: &BTreeMap<String, ObjectMeta>) {
+        for key in oldest_keys(listed) {
+            if self.store.is_cold(&key).await {
+                self.progress().has_cold_objects = true;
+            }
+        }
+    }
+
+    /// Lists all readings, which are otherwise looked up one by one.
+    pub(super) async fn list_readings(&self, cluster: &str) -> anyhow::Result<()> {
+        let listed = self.store.objects_under(&format!("{cluster}/readings")).await?;
+        self.detect_cold_objects(self.listed_readings.get_or_init(|| listed))
+            .await;
+        Ok(())
+    }
+
+    /// Lists everything but readings again, and drops all other fingerprints. The baseline covers the readings.
+    pub(super) async fn list_after_upload(&self, cluster: &str) -> anyhow::Result<BTreeMap<String, ObjectMeta>> {
+        let listed = list_without_readings(self.store, cluster).await?;
+        let current = BTreeSet::from_iter(listed.values().filter_map(fingerprint_of));
+        self.progress().verified.retain(|hash| current.contains(hash));
+        Ok(listed)
+    }
+
+    fn listed(&self, key: &str) -> Option<&ObjectMeta> {
+        self.listed.get(key).or_else(|| self.listed_readings.get()?.get(key))
+    }
+
+    async fn metadata(&self, key: &str) -> anyhow::Result<Option<ObjectMeta>> {
+        if !is_reading(key) || self.listed_readings.get().is_some() {
+            return Ok(self.listed(key).cloned());
+        }
+        let path = Key::from(key);
+        match retry_once(|| with_default_timeout(self.store.objects.head(&path))).await {
+            Err(object_store::Error::NotFound { .. }) => Ok(None),
+            found => found
+                .map(Some)
+                .with_context(|| format!("looking for {key} in {}", self.store.url)),
+        }
     }
 
     pub(super) fn progress(&self) -> MutexGuard<'_, Progress> {
@@ -148,24 +181,43 @@ impl<'a> Inventory<'a> {
 
     /// Marks `key` as lost if the store no longer lists it. Call this for objects that an earlier backup uploaded.
     pub(super) fn mark_lost_if_absent(&self, key: &str) {
-        if !self.listed.contains_key(key) {
+        if self.listed(key).is_none() {
             self.progress().lost.insert(key.to_owned());
         }
     }
 
+    /// Trusts a listed reading that an earlier backup verified.
+    pub(super) fn assume_verified(&self, key: &str) {
+        self.mark_lost_if_absent(key);
+        self.progress()
+            .verified
+            .extend(self.listed(key).and_then(fingerprint_of));
+    }
+
+    /// Returns whether an object other than a reading is known to be intact, without any request.
+    pub(super) fn is_verified(&self, key: &str) -> bool {
+        let (progress, fingerprint) = (self.progress(), self.listed(key).and_then(fingerprint_of));
+        !progress.reread_all
+            && !progress.has_cold_objects
+            && fingerprint.is_some_and(|hash| progress.verified.contains(&hash))
+    }
+
     /// Returns whether the store has this object with this SHA-256. Downloads it only if verification is due.
     pub(super) async fn is_intact(&self, key: &str, sha256: Digest) -> anyhow::Result<bool> {
-        let Some(object) = self.listed.get(key) else {
+        let Some(object) = self.metadata(key).await? else {
             return Ok(false);
         };
-        let fingerprint = fingerprint_of(object);
+        let fingerprint = fingerprint_of(&object);
         let verified = fingerprint.is_some_and(|hash| self.progress().verified.contains(&hash));
         let must_read = match is_reading(key) {
-            true => self
-                .suspects
-                .as_ref()
-                .is_some_and(|suspects| suspects.contains(&sha256)),
-            false => self.suspects.is_some() || self.store.is_directory(),
+            true => {
+                self.progress().lost.contains(key)
+                    || self
+                        .suspects
+                        .as_ref()
+                        .is_some_and(|suspects| suspects.contains(&sha256))
+            }
+            false => self.progress().reread_all,
         };
         let out_of_time = is_reading(key)
             && *self
@@ -174,28 +226,39 @@ impl<'a> Inventory<'a> {
                 <= Instant::now();
         let has_cold_objects = self.progress().has_cold_objects;
         let must_read = must_read || (has_cold_objects && self.store.is_cold(key).await);
-        if !must_read && (out_of_time || (verified && rand::random::<f64>() >= self.sample_rate)) {
-            self.progress().unverified += u64::from(!verified);
+        if !must_read && (out_of_time || verified) {
+            self.progress().unverified.extend((!verified).then(|| key.to_owned()));
             return Ok(true);
         }
+        let intact = self.verify(key, sha256).await?.is_some();
+        match (fingerprint, intact) {
+            (Some(hash), true) => self.progress().verified.insert(hash),
+            (Some(hash), false) => self.progress().verified.remove(&hash),
+            (None, _) => false,
+        };
+        Ok(intact)
+    }
+
+    /// Downloads an object. Returns its size if it is intact, and otherwise marks it as lost.
+    pub(super) async fn verify(&self, key: &str, sha256: Digest) -> anyhow::Result<Option<u64>> {
         let digest_of = if is_reading(key) { blob_key } else { Digest::of };
-        let intact = self
-            .store
-            .get_or_empty_if_cold(key)
-            .await?
-            .is_some_and(|content| digest_of(&content) == sha256);
-        let is_cold = !intact && !has_cold_objects && self.store.is_cold(key).await;
+        let content = self.store.get_or_empty_if_cold(key).await?;
+        if let Some(content) = content.filter(|content| digest_of(content) == sha256) {
+            return Ok(Some(content.len() as u64));
+        }
+        let is_cold = self.store.is_cold(key).await;
         let mut progress = self.progress();
         progress.has_cold_objects |= is_cold;
-        if intact {
-            progress.verified.extend(fingerprint);
-        } else {
-            progress.lost.insert(key.to_owned());
-            if let Some(fingerprint) = fingerprint {
-                progress.verified.remove(&fingerprint);
-            }
+        progress.lost.insert(key.to_owned());
+        Ok(None)
+    }
+
+    /// Like [`Self::verify`], but reads only the first byte unless that fails. Returns the number of bytes read.
+    pub(super) async fn probe(&self, key: &str, sha256: Digest) -> anyhow::Result<Option<u64>> {
+        match with_default_timeout(self.store.objects.get_range(&Key::from(key), 0..1)).await {
+            Ok(_) => Ok(Some(1)),
+            Err(_) => self.verify(key, sha256).await,
         }
-        Ok(intact)
     }
 
     /// Like `is_intact`, for an object from an earlier backup whose key ends with its SHA-256.
@@ -259,11 +322,7 @@ mod tests {
             protection: Mutex::default(),
         };
         let cache = tempfile::tempdir().unwrap();
-        let reload = async || {
-            let mut inventory = Inventory::load(&store, "c", cache.path()).await.unwrap();
-            inventory.sample_rate = 0.0;
-            inventory
-        };
+        let reload = async || Inventory::load(&store, "c", cache.path()).await.unwrap();
         // A check against the wrong digest fails only if the object is actually downloaded.
         let (good, other) = (Digest::of(b"good"), Digest::of(b"other"));
         for key in ["c/tlog/0", "c/readings/1/0"] {
@@ -279,7 +338,7 @@ mod tests {
             let past_deadline = reload().await;
             past_deadline.readings_deadline.set(Instant::now()).unwrap();
             assert_eq!(past_deadline.is_intact(key, good).await.unwrap(), is_reading(key));
-            assert_eq!(past_deadline.progress().unverified, u64::from(is_reading(key)));
+            assert_eq!(past_deadline.progress().unverified.contains(key), is_reading(key));
         }
     }
 }

@@ -18,11 +18,13 @@ use super::{BackupRecord, Store, access_log, prune};
 
 /// A mock bucket that rejects all deletes. Unless it is versioned, it also refuses to overwrite an object.
 #[derive(Debug, Default)]
-struct Bucket {
-    objects: InMemory,
+pub(super) struct Bucket {
+    pub(super) objects: InMemory,
     versioned: bool,
     /// The objects in an archive tier, which cannot be read.
     cold: Mutex<BTreeSet<Path>>,
+    /// The reads and listings so far.
+    pub(super) requests: Mutex<Vec<String>>,
 }
 
 fn denied(path: &Path, code: &str) -> Error {
@@ -55,7 +57,8 @@ impl ObjectStore for Bucket {
     }
 
     async fn get_opts(&self, path: &Path, options: GetOptions) -> Result<GetResult> {
-        if self.cold.lock().unwrap().contains(path) {
+        self.requests.lock().unwrap().push(format!("get {path}"));
+        if !options.head && self.cold.lock().unwrap().contains(path) {
             return Err(denied(path, "InvalidObjectState"));
         }
         self.objects.get_opts(path, options).await
@@ -66,6 +69,7 @@ impl ObjectStore for Bucket {
     }
 
     fn list(&self, prefix: Option<&Path>) -> BoxStream<'static, Result<ObjectMeta>> {
+        self.requests.lock().unwrap().push(format!("list {}", prefix.unwrap()));
         self.objects.list(prefix)
     }
 
@@ -78,7 +82,7 @@ impl ObjectStore for Bucket {
     }
 }
 
-fn open(versioned: bool) -> (Arc<Bucket>, Store) {
+pub(super) fn open(versioned: bool) -> (Arc<Bucket>, Store) {
     let bucket = Arc::new(Bucket {
         versioned,
         ..Bucket::default()
@@ -107,10 +111,11 @@ async fn a_growing_access_log_is_backed_up_without_the_right_to_delete() {
     let backup = BackupRecord::parse("c/backups/1.json", record).unwrap();
     let ((_, store), work) = (open(false), tempfile::tempdir().unwrap());
     std::fs::create_dir(work.path().join("looks")).unwrap();
+    let mut files = access_log::UploadedFiles::new();
     for lines in 1..=3 {
         std::fs::write(work.path().join("looks/1970-01-01.jsonl"), "{}\n".repeat(lines)).unwrap();
         let inventory = Inventory::load(&store, "c", work.path()).await.unwrap();
-        let bytes = access_log::upload(&inventory, &backup, work.path(), &mut Vec::new())
+        let bytes = access_log::upload(&inventory, &backup, work.path(), &mut files, &mut Vec::new())
             .await
             .unwrap();
         assert_eq!(bytes, 3 * lines as u64);
@@ -143,8 +148,8 @@ async fn a_verified_object_that_moves_to_an_archive_tier_is_uploaded_again() {
             &store.get_required(key).await.unwrap_err()
         ));
 
-        let mut second = Inventory::load(&store, "c", cache.path()).await.unwrap();
-        second.sample_rate = 0.0;
+        let second = Inventory::load(&store, "c", cache.path()).await.unwrap();
+        second.list_readings("c").await.unwrap();
         assert!(!second.is_intact(key, Digest::of(b"one")).await.unwrap());
         second.ensure_uploaded(key, "one".into()).await.unwrap();
         assert_eq!(store.get_required(key).await.unwrap(), "one");

@@ -23,7 +23,7 @@ pub(super) async fn after_backup(
 ) -> anyhow::Result<usize> {
     let (store, cluster) = (inventory.store, &new_backup.cluster);
     // Other nodes may have added backups during the upload.
-    let Catalog { backups, damaged } = store.catalog(cluster).await?;
+    let Catalog { backups, damaged } = store.cached_catalog(cluster, Some(&inventory.cache)).await?;
     let is_recent = |at_ms: u64| new_backup.made_ms.saturating_sub(at_ms) < GRACE_PERIOD_MS;
     let times: Vec<u64> = backups.iter().map(|backup| backup.made_ms).collect();
     let mut kept = retained_indexes(&times, keep_days, new_backup.made_ms);
@@ -42,20 +42,21 @@ pub(super) async fn after_backup(
             kept.insert(index);
             continue;
         }
-        let mut keys = Vec::new();
         // Delete expired readings before the record, because later runs could not find them without it.
         if index < first_kept {
             for event in reader.reading_refs_in(backup.log_size..backups[index + 1].log_size) {
                 if let ReadingEvent::Deleted { inspections, .. } = event? {
-                    let readings = inspections.into_iter().flat_map(|inspection| {
-                        inventory.objects_with_prefix(format!("{cluster}/readings/{}/", inspection.0))
-                    });
-                    keys.extend(readings.map(|(key, _)| key.clone()));
+                    for inspection in inspections {
+                        let prefix = format!("{cluster}/readings/{}", inspection.0);
+                        if !delete_failed {
+                            let keys = store.objects_under(&prefix).await?.into_keys().collect();
+                            delete_failed = !delete_in_order(store, keys).await;
+                        }
+                    }
                 }
             }
         }
-        keys.push(backup.key());
-        if delete_in_order(store, keys).await {
+        if !delete_failed && store.delete(&backup.key()).await {
             garbage.extend(backup.prunable_keys());
             pruned += 1;
         } else {

@@ -16,7 +16,7 @@ const MAX_SEGMENT_BYTES: usize = 4 << 20;
 const TOMBSTONE: u8 = 0;
 
 /// The first eight bytes of a commitment, which are uniformly distributed.
-fn boundary_hash(id: Digest) -> u64 {
+pub(super) fn digest_prefix(id: Digest) -> u64 {
     (&id.0[..]).get_u64()
 }
 
@@ -39,13 +39,18 @@ impl Packer {
         let size = (self.buffer.len() - start) as u64;
         // An entry ends a segment with probability `size / MEAN_SEGMENT_BYTES`, which gives segments of about that mean
         // size.
-        if boundary_hash(id) % MEAN_SEGMENT_BYTES < size || self.buffer.len() >= MAX_SEGMENT_BYTES {
+        if digest_prefix(id) % MEAN_SEGMENT_BYTES < size || self.buffer.len() >= MAX_SEGMENT_BYTES {
             return Some(std::mem::take(self).buffer);
         }
-        if boundary_hash(id) % MEAN_TAIL_SEGMENT_BYTES < size {
+        if digest_prefix(id) % MEAN_TAIL_SEGMENT_BYTES < size {
             self.tail_boundaries.push(self.buffer.len());
         }
         None
+    }
+
+    /// Returns the remaining entries as one segment, if there are any.
+    pub(super) fn finish(self) -> Option<Vec<u8>> {
+        Some(self.buffer).filter(|segment| !segment.is_empty())
     }
 
     /// The remaining segments.

@@ -1,7 +1,6 @@
 //! Creates a backup in a store.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{Read as _, Seek as _, Write as _};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Instant;
@@ -14,13 +13,16 @@ use portcullis_domain::id::{Digest, InspectionNo};
 use portcullis_domain::version::Version;
 
 use super::backup_record::{FORMAT_DELTAS, FORMAT_FILES};
+use super::baseline::Baseline;
 use super::inventory::{Inventory, SUSPECT_FILE};
-use super::segments::Packer;
+use super::personal_index::PersonalIndex;
+use super::readings::ReadingsIndex;
+use super::scrub::{Budget, scrub_objects};
+use super::spool::Spool;
 use super::{BackupRecord, CONCURRENT_TRANSFERS, Store, access_log, prune, state};
-use crate::backup::readings::referenced_readings;
 use crate::backup::{
-    BUNDLE_POLL_INTERVAL, BUNDLE_WAIT_TIMEOUT, RunningNodes, create_private_dir, newest_snapshot, open_history,
-    personal, read_owner, refresh_snapshot, sync_from_peers,
+    BUNDLE_POLL_INTERVAL, BUNDLE_WAIT_TIMEOUT, MissingPersonalRecords, RunningNodes, create_private_dir,
+    newest_snapshot, open_history, personal, read_owner, refresh_snapshot, salvage, sync_from_peers,
 };
 
 /// The result of one backup run.
@@ -42,7 +44,7 @@ pub struct UploadReport {
 }
 
 impl Store {
-    /// Backs a data directory up, and verifies the objects that the backup shares with earlier ones. Unless personal
+    /// Backs a data directory up, and scrubs some of the objects that it shares with earlier backups. Unless personal
     /// data is damaged or missing, it then deletes older backups except the twelve newest and the last backup of each
     /// day within the past `keep_days` days.
     ///
@@ -65,7 +67,7 @@ impl Store {
                 cache.display()
             )
         })?;
-        let catalog = self.catalog(&cluster.to_string()).await?;
+        let catalog = self.cached_catalog(&cluster.to_string(), Some(&cache)).await?;
         let previous = catalog.backups.iter().rfind(|backup| backup.node == node.0);
         let inventory = Inventory::load(self, &cluster.to_string(), &cache).await?;
         inventory.progress().lost.extend(catalog.damaged);
@@ -106,17 +108,26 @@ impl Store {
             previous,
             inventory: &inventory,
         };
-        damage.extend(source.add_personal(&mut backup).await?);
+        let mut baseline = Baseline::default();
+        if let Some(previous) = previous.filter(|previous| previous.log_size <= log_size) {
+            baseline = Baseline::load(&cache, previous).unwrap_or_default();
+            let budget = Budget::for_downloads(self, now_ms.saturating_sub(previous.made_ms));
+            let read_bundle = |number| source.read_bundle(number);
+            scrub_objects(&inventory, previous, &mut baseline.scrub_cursor, budget, read_bundle).await?;
+        }
+        damage.extend(source.add_personal(&mut backup, &mut baseline.personal).await?);
         source.add_log(&backup).await?;
         if with_readings {
-            source.add_readings(&mut backup, is_running, nodes).await?;
+            Box::pin(source.add_readings(&mut backup, &mut baseline.readings, is_running, nodes)).await?;
         }
-        backup.access_log_bytes = access_log::upload(&inventory, &backup, data_dir, &mut damage).await?;
+        backup.access_log_bytes =
+            access_log::upload(&inventory, &backup, data_dir, &mut baseline.access_log, &mut damage).await?;
         match backup.format {
             FORMAT_FILES => inventory.put(&backup.state_key(), snapshot_bytes.clone()).await?,
             _ => backup.state = Some(state::upload(&inventory, &backup, previous, &snapshot_bytes).await?),
         }
         self.commit(&inventory, &backup).await?;
+        baseline.save(&cache, &backup);
         self.protection_mut().has_erasures |= reader.ledger().has_deleted_readings();
         let superseded = std::mem::take(&mut inventory.progress().superseded);
         prune::delete_in_order(self, superseded).await;
@@ -148,7 +159,7 @@ impl Store {
             stored: backup,
             uploaded: progress.uploaded_bytes,
             pruned,
-            readings_unverified: progress.unverified,
+            readings_unverified: progress.unverified.len() as u64,
             lost_objects: progress.lost.iter().cloned().collect(),
             damage,
         })
@@ -160,11 +171,8 @@ impl Store {
         inventory.put(&backup.key(), backup.to_json()?.into()).await?;
         let mut needed: BTreeSet<String> = backup.prunable_keys().collect();
         needed.extend((0..backup.bundles).map(|number| backup.bundle_key(number)));
-        for kind in ["personal", "state", "tlog"] {
-            let listed = self.objects_under(&format!("{}/{kind}", backup.cluster)).await?;
-            needed.retain(|key| !listed.contains_key(key));
-        }
-        if let Some(key) = needed.first() {
+        let listed = inventory.list_after_upload(&backup.cluster).await?;
+        if let Some(key) = needed.iter().find(|key| !listed.contains_key(*key)) {
             self.delete(&backup.key()).await;
             bail!("{key} was deleted from {} during the backup; run it again", self.url);
         }
@@ -182,78 +190,95 @@ struct Source<'a> {
 }
 
 impl Source<'_> {
+    fn read_bundle(&self, number: u64) -> anyhow::Result<Vec<u8>> {
+        let path = self.reader.verified_bundle_path(number)?;
+        std::fs::read(self.data_dir.join(&path)).with_context(|| format!("reading {path}"))
+    }
+
     async fn add_log(&self, backup: &BackupRecord) -> anyhow::Result<()> {
         for number in 0..backup.bundles {
-            let (path, key) = (self.reader.verified_bundle_path(number)?, backup.bundle_key(number));
-            let content = std::fs::read(self.data_dir.join(&path)).with_context(|| format!("reading {path}"))?;
+            let key = backup.bundle_key(number);
             if self.previous.is_some_and(|previous| number < previous.bundles) {
                 self.inventory.mark_lost_if_absent(&key);
             }
-            self.inventory.ensure_uploaded(&key, content.into()).await?;
+            if !self.inventory.is_verified(&key) {
+                let content = self.read_bundle(number)?;
+                self.inventory.ensure_uploaded(&key, content.into()).await?;
+            }
         }
         Ok(())
     }
 
-    /// Uploads the personal data and returns descriptions of any corruption. Spools new objects to disk first, because
-    /// the node cannot finalize erasures while its personal data store is being read.
-    async fn add_personal(&self, backup: &mut BackupRecord) -> anyhow::Result<Vec<String>> {
-        let mut known_keys = BTreeSet::new();
+    /// Uploads the personal data and returns descriptions of any corruption.
+    async fn add_personal(&self, backup: &mut BackupRecord, index: &mut PersonalIndex) -> anyhow::Result<Vec<String>> {
+        let mut spool = Spool::new()?;
         if let Some(previous) = self.previous.filter(|previous| previous.format == backup.format) {
-            for key in Vec::from_iter(previous.personal_keys()) {
-                if self.inventory.is_still_intact(&key).await? {
-                    known_keys.insert(key);
+            for sha256 in previous.personal.values().chain(&previous.segments) {
+                if self.inventory.is_still_intact(&previous.personal_key(sha256)).await? {
+                    spool.uploaded.insert(sha256.clone());
                 }
             }
         }
-        let spool_context = || format!("spooling personal data in {} (TMPDIR)", std::env::temp_dir().display());
-        let (mut spool, mut spooled) = (tempfile::tempfile().with_context(spool_context)?, Vec::new());
-        let mut spool_if_new = |content: &[u8]| {
-            let digest = Digest::of(content).to_string();
-            if known_keys.insert(backup.personal_key(&digest)) {
-                spool.write_all(content).with_context(spool_context)?;
-                spooled.push((backup.personal_key(&digest), content.len()));
-            }
-            anyhow::Ok(digest)
+        let damage = match backup.format {
+            FORMAT_FILES => self.spool_personal_files(backup, &mut spool)?,
+            _ => self.spool_personal_records(backup, index, &mut spool)?,
         };
-        let (mut packer, mut segments, mut parts) = (Packer::default(), Vec::new(), BTreeMap::new());
-        let (missing_records, damage) = personal::scan_store(self.data_dir, self.reader, |id, record| {
-            if record.is_none() {
-                self.inventory.store.protection_mut().has_erasures = true;
+        for sha256 in backup.personal.values().chain(&backup.segments) {
+            if let Some(content) = spool.read(sha256)? {
+                self.inventory
+                    .ensure_uploaded(&backup.personal_key(sha256), content.into())
+                    .await?;
             }
-            if backup.format == FORMAT_DELTAS
-                && let Some(segment) = packer.push(id, record.as_ref())
-            {
-                segments.push(spool_if_new(&segment)?);
-            }
-            Ok(())
-        })?;
-        for segment in packer.tail() {
-            segments.push(spool_if_new(segment)?);
-        }
-        if backup.format == FORMAT_FILES {
-            for part in personal::parts(self.data_dir)? {
-                let (name, part) = part?;
-                parts.insert(name, spool_if_new(&part)?);
-            }
-        }
-        (backup.personal_gap, backup.segments, backup.personal) = (Some(missing_records), segments, parts);
-        spool.rewind().with_context(spool_context)?;
-        for (key, length) in spooled {
-            let mut content = vec![0; length];
-            spool.read_exact(&mut content).with_context(spool_context)?;
-            ensure!(
-                super::backup_record::matches_digest_in_key(&key, &content),
-                "{}: the data changed; check that disk",
-                spool_context()
-            );
-            self.inventory.ensure_uploaded(&key, content.into()).await?;
         }
         Ok(damage)
+    }
+
+    fn spool_personal_files(&self, backup: &mut BackupRecord, spool: &mut Spool) -> anyhow::Result<Vec<String>> {
+        let (missing_records, damage) = personal::scan_store(self.data_dir, self.reader, |_, record| {
+            self.inventory.store.protection_mut().has_erasures |= record.is_none();
+            Ok(())
+        })?;
+        backup.personal_gap = Some(missing_records);
+        for part in personal::parts(self.data_dir)? {
+            let (name, part) = part?;
+            backup.personal.insert(name, spool.add(&part));
+        }
+        Ok(damage)
+    }
+
+    /// Reads only the changed records. Reads and checks the whole store if `index` is empty or anything is amiss.
+    fn spool_personal_records(
+        &self,
+        backup: &mut BackupRecord,
+        index: &mut PersonalIndex,
+        spool: &mut Spool,
+    ) -> anyhow::Result<Vec<String>> {
+        let (directory, old) = (
+            self.data_dir.join(portcullis_personal::DIRECTORY),
+            std::mem::take(index),
+        );
+        let update = old.update(&directory, self.reader, spool)?;
+        backup.personal_gap = Some(MissingPersonalRecords::new(update.missing, self.reader));
+        backup.segments = update.segments;
+        self.inventory.store.protection_mut().has_erasures |= update.index.has_tombstones;
+        if old.log_size == 0 {
+            if let Some(cause) = salvage::find_corruption(&directory).or(update.error.map(|error| error.to_string())) {
+                let directory = directory.display();
+                return Ok(vec![format!(
+                    "the personal data store {directory} is damaged ({cause})"
+                )]);
+            }
+        } else if update.error.is_some() || !backup.is_complete() {
+            return self.spool_personal_records(backup, index, spool);
+        }
+        *index = update.index;
+        Ok(Vec::new())
     }
 
     async fn add_readings(
         &self,
         backup: &mut BackupRecord,
+        index: &mut ReadingsIndex,
         is_running: bool,
         nodes: &dyn RunningNodes,
     ) -> anyhow::Result<()> {
@@ -261,24 +286,14 @@ impl Source<'_> {
         let local = (!is_running)
             .then(|| StoredReadings::open(Arc::new(StdDisk), self.data_dir))
             .transpose()?;
-        let required = referenced_readings(self.reader, 0)?;
-        if let Some(previous) = self.previous.filter(|previous| previous.readings_through > 0) {
-            let mut not_yet_uploaded = referenced_readings(self.reader, previous.readings_through)?;
-            not_yet_uploaded.extend(
-                previous.missing.iter().filter_map(|(inspection, digest)| {
-                    Some((InspectionNo(*inspection), digest.parse::<Digest>().ok()?))
-                }),
-            );
-            for (inspection, digest) in required.difference(&not_yet_uploaded) {
-                self.inventory
-                    .mark_lost_if_absent(&backup.reading_key(*inspection, *digest));
-            }
-        }
+        let required = index.update(self.inventory, backup, self.reader).await?;
         let (record, local) = (&*backup, local.as_ref());
+        // Returns the reading if it stays pending, and whether it is missing.
         let upload = |(inspection, digest): (InspectionNo, Digest)| async move {
             let key = record.reading_key(inspection, digest);
             if self.inventory.is_intact(&key, digest).await? {
-                return Ok(None);
+                let is_unverified = self.inventory.progress().unverified.contains(&key);
+                return Ok(is_unverified.then_some((inspection, digest, false)));
             }
             let content = match local.map(|local| local.get(digest)).transpose()?.flatten() {
                 Some(content) => Some(content),
@@ -287,17 +302,23 @@ impl Source<'_> {
             };
             match content {
                 Some(content) => self.inventory.put(&key, content).await.map(|()| None),
-                None => anyhow::Ok(Some((inspection.0, digest.to_string()))),
+                None => anyhow::Ok(Some((inspection, digest, true))),
             }
         };
-        let missing: Vec<_> = stream::iter(required)
+        let pending: Vec<_> = stream::iter(required)
             .map(upload)
             .buffered(CONCURRENT_TRANSFERS)
             .try_collect()
             .await?;
-        backup.missing = missing.into_iter().flatten().collect();
+        let mut still_pending = BTreeSet::new();
+        for (inspection, digest, is_missing) in pending.into_iter().flatten() {
+            still_pending.insert((inspection.0, digest.0));
+            backup
+                .missing
+                .extend(is_missing.then(|| (inspection.0, digest.to_string())));
+        }
         backup.readings_through = backup.log_size;
-        Ok(())
+        index.finish(still_pending, self.reader)
     }
 }
 
