@@ -8,7 +8,7 @@ use crate::{manifest, members, root, sources};
 const RESTRICTED_LIBRARIES: &[(&str, &[&str])] = &[
     ("openraft", &["node/consensus"]),
     ("sled", &["node/consensus"]),
-    ("rusqlite", &["node/personal", "node/search"]),
+    ("rusqlite", &["node/gateway", "node/personal", "node/search"]),
     ("cel", &["actors/rules"]),
     ("edifact-rs", &["actors/edifact"]),
     ("parquet", &["node/lake"]),

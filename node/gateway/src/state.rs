@@ -36,6 +36,10 @@ pub(crate) fn read_if_present(path: &Path) -> Result<Option<Vec<u8>>, Failure> {
 }
 
 pub(crate) fn write_durably(path: &Path, bytes: &[u8], mode: u32) -> Result<(), Failure> {
+    write_durably_with(path, mode, |mut file| file.write_all(bytes))
+}
+
+fn write_durably_with(path: &Path, mode: u32, write: impl FnOnce(&File) -> io::Result<()>) -> Result<(), Failure> {
     let file = File::options()
         .write(true)
         .create(true)
@@ -45,7 +49,7 @@ pub(crate) fn write_durably(path: &Path, bytes: &[u8], mode: u32) -> Result<(), 
     io_context(
         path,
         "write the file",
-        file.and_then(|mut file| file.write_all(bytes).and_then(|()| file.sync_all())),
+        file.and_then(|file| write(&file).and_then(|()| file.sync_all())),
     )
 }
 
@@ -59,8 +63,13 @@ pub(crate) fn sync_dir(directory: &Path) -> Result<(), Failure> {
 
 /// Atomically replaces a file, with owner-only permissions.
 pub(crate) fn replace_file(path: &Path, bytes: &[u8]) -> Result<(), Failure> {
+    replace_file_with(path, |mut file| file.write_all(bytes))
+}
+
+/// Like [`replace_file`], for contents that are too large for memory.
+pub(crate) fn replace_file_with(path: &Path, write: impl FnOnce(&File) -> io::Result<()>) -> Result<(), Failure> {
     let temporary = path.with_extension("tmp");
-    write_durably(&temporary, bytes, 0o600)?;
+    write_durably_with(&temporary, 0o600, write)?;
     io_context(path, "replace the file", fs::rename(&temporary, path))?;
     path.parent().map_or(Ok(()), sync_dir)
 }

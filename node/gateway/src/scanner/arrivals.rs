@@ -6,27 +6,45 @@ use std::time::{Duration, UNIX_EPOCH};
 use portcullis_command::failure::Failure;
 use portcullis_wire::scan::FILE_BYTES_MAX;
 
-use super::index::Changes;
+use super::catalog::{Catalog, Change};
 use super::journal::Journal;
-use super::listing::{Entry, Listing};
+use super::listing::Entry;
 use super::settings::Scanner;
 
-/// Records moved and old files in the journal. Returns the new files and the number of old files skipped.
-pub(super) fn classify<'a>(
-    changes: &Changes,
-    listing: &'a Listing,
+/// Bounds the memory of a first listing, in which every file is a change.
+const BATCH_SIZE: usize = 2000;
+
+/// Takes the catalog's changes, and records moved and old files in the journal. Returns the new files. Counts the old
+/// ones in `skipped` even if a later batch fails, because the next listing finds them known.
+pub(super) fn classify(
+    is_first_listing: bool,
+    catalog: &mut Catalog,
+    journal: &mut Journal,
+    scanner: &Scanner,
+    skipped: &mut usize,
+) -> Result<Vec<Entry>, Failure> {
+    let mut new = Vec::new();
+    if is_first_listing {
+        *skipped += journal.skip_old_files(catalog)?;
+    }
+    loop {
+        let changes = catalog.take_changes(BATCH_SIZE);
+        if changes.is_empty() {
+            return catalog.store.check().map(|()| new);
+        }
+        let (new_in_batch, skipped_in_batch) = classify_batch(&changes, catalog, journal, scanner)?;
+        new.extend(new_in_batch.into_iter().cloned());
+        *skipped += skipped_in_batch;
+    }
+}
+
+fn classify_batch<'a>(
+    changes: &'a [Change],
+    catalog: &Catalog,
     journal: &mut Journal,
     scanner: &Scanner,
 ) -> Result<(Vec<&'a Entry>, usize), Failure> {
-    let skipped_at_start = if changes.is_first_listing {
-        journal.skip_old_files(listing)?
-    } else {
-        0
-    };
-    let found = changes
-        .files
-        .iter()
-        .filter_map(|(name, arrived_ms)| Some((listing.get(name)?, *arrived_ms)));
+    let found = changes.iter().map(|(entry, arrived_ms)| (entry, *arrived_ms));
     let (unknown, known): (Vec<_>, Vec<_>) = found.partition(|(entry, _)| journal.is_new(entry));
     journal.add_move_keys(known.into_iter().map(|(entry, _)| entry))?;
 
@@ -49,10 +67,11 @@ pub(super) fn classify<'a>(
             None => new.push(entry),
         }
     }
-    new.extend(take_false_matches(&mut moved, listing, journal));
+    new.extend(take_false_matches(&mut moved, catalog, journal));
+    catalog.store.check()?;
     moved.extend(&old);
     journal.add_skipped_files(&moved)?;
-    Ok((new, skipped_at_start + old.len()))
+    Ok((new, old.len()))
 }
 
 /// Returns whether the parent directory's mtime predates `since_ms`. Moving a directory preserves its mtime, but
@@ -67,19 +86,21 @@ fn is_in_old_directory(entry: &Entry, since_ms: u64) -> bool {
 
 /// Removes and returns the files in `moved` that match a known file's name, size and mtime but differ in content. This
 /// can happen with uncompressed images, whose size does not depend on what they show.
-fn take_false_matches<'a>(moved: &mut Vec<(&'a Entry, u64)>, listing: &Listing, journal: &Journal) -> Vec<&'a Entry> {
+fn take_false_matches<'a>(moved: &mut Vec<(&'a Entry, u64)>, catalog: &Catalog, journal: &Journal) -> Vec<&'a Entry> {
     let needs_content_check = |entry: &Entry, watermark: u64| watermark > 0 || entry.has_coarse_time();
     let to_check = moved
         .iter()
         .filter(|(entry, watermark)| needs_content_check(entry, *watermark));
-    let times = BTreeSet::from_iter(to_check.map(|(entry, _)| entry.modified_ms));
-    if times.is_empty() {
-        return Vec::new();
+    let keys = BTreeSet::from_iter(to_check.clone().map(|(entry, _)| entry.move_key()));
+    let mut originals = BTreeMap::new();
+    for (modified_ms, size) in BTreeSet::from_iter(to_check.map(|(entry, _)| (entry.modified_ms, entry.size))) {
+        catalog.for_each_with_stamp(modified_ms, size, |entry| {
+            let key = entry.move_key();
+            if keys.contains(&key) && !journal.is_new(&entry) && entry.path.exists() {
+                originals.insert(key, entry);
+            }
+        });
     }
-    let originals = listing
-        .values()
-        .filter(|entry| times.contains(&entry.modified_ms) && !journal.is_new(entry) && entry.path.exists());
-    let originals = BTreeMap::from_iter(originals.map(|entry| (entry.move_key(), entry)));
     let content = |entry: &Entry| entry.read_up_to(FILE_BYTES_MAX as u64).ok().flatten();
     let differs = |entry: &Entry| {
         let original = originals.get(&entry.move_key());

@@ -5,13 +5,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use portcullis_command::failure::Failure;
 use portcullis_domain::scan::FileKind;
 use portcullis_scans::record::{
     LogRecord, RECORD_BYTES_MAX, Record, RecordError, container_numbers_in, container_numbers_in_path, end_of_date_in,
     glob_matches, kind_from_extension,
 };
 
-use super::listing::{ByName, Entry, Fingerprint, Listing};
+use super::catalog::Catalog;
+use super::listing::{Entry, Fingerprint, Listing};
 use super::settings::Scanner;
 
 /// Files that are not part of a scan unless a record references them.
@@ -242,36 +244,36 @@ impl RecordCache {
         listing: &Listing,
         scanner: &Scanner,
         is_new: &dyn Fn(&Entry) -> bool,
-    ) -> Vec<ScanGroup> {
-        self.groups_among(listing, listing, scanner, is_new)
+    ) -> Result<Vec<ScanGroup>, Failure> {
+        self.groups_among(listing, &Catalog::from(listing), scanner, is_new)
     }
 
     /// Like `groups`, but assumes that all new files are in `candidates`. Reads only those files and their neighbours.
     pub(super) fn groups_among(
         &mut self,
         candidates: &Listing,
-        listing: &Listing,
+        catalog: &Catalog,
         scanner: &Scanner,
         is_new: &dyn Fn(&Entry) -> bool,
-    ) -> Vec<ScanGroup> {
+    ) -> Result<Vec<ScanGroup>, Failure> {
         let new = Vec::from_iter(
             candidates
                 .values()
                 .filter(|entry| is_new(entry) && may_start_scan(entry)),
         );
         if new.is_empty() {
-            return Vec::new();
+            return Ok(Vec::new());
         }
-        let (nearby, mut builder) = (listing.with_neighbours(&new), GroupBuilder::default());
-        let live = BTreeSet::from_iter(nearby.iter().map(|entry| entry.fingerprint));
+        let (nearby, mut builder) = (catalog.with_neighbours(&new), GroupBuilder::default());
+        let live = BTreeSet::from_iter(nearby.values().map(|entry| entry.fingerprint));
         self.records.retain(|key, _| live.contains(key));
-        self.last_record.take_if(|name| listing.get(name).is_none());
+        self.last_record.take_if(|name| catalog.get(name).is_none());
         let (mut unreadable, mut others) = (Vec::new(), Vec::new());
-        for entry in nearby {
+        for entry in nearby.values() {
             match is_record(entry).then(|| self.get(entry, scanner)) {
                 Some(Some((record, None))) => {
                     self.last_record = Some(entry.name.clone());
-                    builder.add_record(entry, record, listing);
+                    builder.add_record(entry, record, catalog);
                 }
                 Some(Some((_, Some(RecordError::N42)))) => others.push((entry, FileKind::Portal)),
                 Some(Some((record, Some(error)))) => unreadable.push((entry, record, error)),
@@ -280,16 +282,17 @@ impl RecordCache {
             }
         }
         for (entry, record, error) in unreadable {
-            builder.add_unreadable(entry, record, &error, listing);
+            builder.add_unreadable(entry, record, &error, catalog);
         }
         // Add low-energy images last, so that their main images can claim them first.
         let suffix = scanner.low_energy_suffix.as_deref();
         let is_low_energy = |entry: &Entry| suffix.is_some_and(|end| stem(&entry.name).to_lowercase().ends_with(end));
         others.sort_by_cached_key(|(entry, _)| is_low_energy(entry));
         for (entry, kind) in others {
-            builder.add_non_record_file(entry, kind, suffix.filter(|_| !is_low_energy(entry)), listing);
+            builder.add_non_record_file(entry, kind, suffix.filter(|_| !is_low_energy(entry)), catalog);
         }
-        builder.finish(is_new, &scanner.path_prefix)
+        catalog.store.check()?;
+        Ok(builder.finish(is_new, &scanner.path_prefix))
     }
 
     /// Returns whether the folder is known to contain a readable record.
@@ -345,12 +348,12 @@ impl<'a> GroupBuilder<'a> {
         true
     }
 
-    fn add_record(&mut self, entry: &'a Entry, record: Record, listing: &Listing) {
+    fn add_record(&mut self, entry: &'a Entry, record: Record, catalog: &Catalog) {
         let id = distinctive_id(&record);
-        self.add(entry, id, record_group(entry, record, listing));
+        self.add(entry, id, record_group(entry, record, catalog));
     }
 
-    fn add_unreadable(&mut self, entry: &'a Entry, mut record: Record, error: &RecordError, listing: &Listing) {
+    fn add_unreadable(&mut self, entry: &'a Entry, mut record: Record, error: &RecordError, catalog: &Catalog) {
         if self.claimed_files.contains(&entry.fingerprint)
             || (*error == RecordError::UnknownLayout && self.attach(entry, FileKind::Record))
         {
@@ -359,7 +362,7 @@ impl<'a> GroupBuilder<'a> {
         let file_name = entry.split_path().1;
         record.containers = container_numbers_in(file_name);
         let ids = distinctive_id(&record).into_iter().chain([stem(file_name).to_owned()]);
-        let mut group = record_group(entry, record, listing);
+        let mut group = record_group(entry, record, catalog);
         group.has_record = false;
         // Drop references to missing files, since a damaged record may have garbled their names.
         group.files.retain(|(_, _, file)| {
@@ -369,7 +372,7 @@ impl<'a> GroupBuilder<'a> {
         self.add(entry, ids, group);
     }
 
-    fn add_non_record_file(&mut self, entry: &'a Entry, kind: FileKind, low_suffix: Option<&str>, listing: &Listing) {
+    fn add_non_record_file(&mut self, entry: &'a Entry, kind: FileKind, low_suffix: Option<&str>, catalog: &Catalog) {
         let (directory, file_name) = entry.split_path();
         if kind == FileKind::Portal && glob_matches("*background*", file_name) {
             let by_mtime = self
@@ -382,11 +385,7 @@ impl<'a> GroupBuilder<'a> {
         self.portal_files
             .extend((kind == FileKind::Portal).then_some(entry.fingerprint));
         if !self.claimed_files.contains(&entry.fingerprint) && !self.attach(entry, kind) {
-            self.add(
-                entry,
-                None,
-                standalone_group((entry, kind), low_suffix, listing.by_lowercase()),
-            );
+            self.add(entry, None, standalone_group((entry, kind), low_suffix, catalog));
         }
     }
 
@@ -430,8 +429,7 @@ impl<'a> GroupBuilder<'a> {
     }
 }
 
-fn record_group(primary: &Entry, mut record: Record, listing: &Listing) -> ScanGroup {
-    let by_name = listing.by_lowercase();
+fn record_group(primary: &Entry, mut record: Record, catalog: &Catalog) -> ScanGroup {
     let (directory, file_name) = primary.split_path();
     let mut files = vec![(file_name.to_owned(), FileKind::Record, Some(primary.clone()))];
     let mut included = BTreeSet::from([primary.fingerprint]);
@@ -441,29 +439,24 @@ fn record_group(primary: &Entry, mut record: Record, listing: &Listing) -> ScanG
         let base_name = path.rsplit('/').next().unwrap_or_default();
         let find = |name: &str| {
             let name = format!("{directory}{}", name.trim_start_matches("./"));
-            listing
-                .get(&name)
-                .or_else(|| by_name.get(&name.to_lowercase()).map(Arc::as_ref))
+            catalog.get(&name).or_else(|| catalog.get_ignoring_case(&name))
         };
         let entry = find(&path).or_else(|| find(base_name));
-        if entry.is_none_or(|entry| included.insert(entry.fingerprint)) {
-            files.push((base_name.to_owned(), kind, entry.cloned()));
+        if entry.as_ref().is_none_or(|entry| included.insert(entry.fingerprint)) {
+            files.push((base_name.to_owned(), kind, entry));
         }
     }
     // Add files with the same stem as the record. They count as X-ray images only if the record lists no image and does
     // not come from a weighbridge or camera.
     let prefix = format!("{}.", stem(&primary.name).to_lowercase());
     let lists_images = files.iter().any(|(_, kind, _)| *kind == FileKind::Image);
-    for (name, entry) in by_name
-        .range(prefix.clone()..)
-        .take_while(|(name, _)| name.starts_with(&prefix))
-    {
-        let kind = match kind_from_extension(name) {
+    for (name, entry) in catalog.with_lowercase_prefix(&prefix) {
+        let kind = match kind_from_extension(&name) {
             FileKind::Image if lists_images || !record.measurements.is_empty() => FileKind::Photo,
             kind => kind,
         };
         if !name[prefix.len()..].trim_end_matches(".gz").contains('.') && included.insert(entry.fingerprint) {
-            files.push((entry.split_path().1.to_owned(), kind, Some(Entry::clone(entry))));
+            files.push((entry.split_path().1.to_owned(), kind, Some(entry)));
         }
     }
     ScanGroup {
@@ -479,14 +472,14 @@ fn record_group(primary: &Entry, mut record: Record, listing: &Listing) -> ScanG
 }
 
 /// Builds the group for a file without a record: an image, a portal file or an unrecognised file.
-fn standalone_group((primary, kind): (&Entry, FileKind), low_suffix: Option<&str>, by_name: &ByName) -> ScanGroup {
+fn standalone_group((primary, kind): (&Entry, FileKind), low_suffix: Option<&str>, catalog: &Catalog) -> ScanGroup {
     let file_name = primary.split_path().1;
     let mut files = vec![(file_name.to_owned(), kind, Some(primary.clone()))];
     if let Some(suffix) = low_suffix.filter(|_| kind == FileKind::Image) {
         let (start, extension) = primary.name.split_at(stem(&primary.name).len());
-        let low = by_name.get(&format!("{start}{suffix}{extension}").to_lowercase());
-        let name = low.map_or("", |low| low.split_path().1).to_owned();
-        files.push((name, FileKind::LowEnergyImage, low.map(Arc::as_ref).cloned()));
+        let low = catalog.get_ignoring_case(&format!("{start}{suffix}{extension}"));
+        let name = low.as_ref().map_or("", |low| low.split_path().1).to_owned();
+        files.push((name, FileKind::LowEnergyImage, low));
     }
     let unexplained = || "no record names this file, and it is no image or N42 record".to_owned();
     let record = Record {

@@ -4,12 +4,13 @@
 //! because network shares may cache, round or never update them. Round-robin sweeps eventually read every directory and
 //! check every file, regardless of timestamps.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
-use std::ffi::OsString;
+mod directories;
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fs::{self, Metadata};
 use std::io::ErrorKind;
-use std::ops::Bound::{Excluded, Included, Unbounded};
-use std::os::unix::fs::{DirEntryExt as _, MetadataExt as _};
+use std::ops::Bound::{Excluded, Unbounded};
+use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -17,9 +18,12 @@ use portcullis_command::failure::Failure;
 use portcullis_command::{files, time};
 use portcullis_scans::record::glob_matches;
 
+use self::directories::{Directories, Directory, REREAD_DELAY, directory_timestamps};
+use super::catalog::Catalog;
 use super::clock::{ServerClock, may_be_fresh};
 use super::groups::may_start_scan;
 use super::listing::{Entry, Listing, ancestors, changed_ms, split_path};
+use super::scratch::prefix_range;
 use super::skipped::is_skipped;
 use crate::state::io_context;
 
@@ -37,15 +41,12 @@ const RETRIES_PER_POLL: usize = 50;
 const DIRECTORY_ENTRIES_PER_POLL: usize = 2000;
 /// The cost of opening a directory, in directory entries.
 const OPEN_COST: usize = 40;
-/// A changed directory is re-read after this delay, because a second change may have the same timestamp. The FAT file
-/// system rounds timestamps to 2 s.
-const REREAD_DELAY: Duration = Duration::from_secs(3);
 /// After an old file was overwritten, the scanner is assumed to reuse names for this long.
 const NAME_REUSE_PERIOD: Duration = Duration::from_secs(3600);
 
 #[derive(Debug, Default)]
 pub(super) struct Index {
-    pub(super) listing: Listing,
+    pub(super) catalog: Catalog,
     pub(super) clock: ServerClock,
     /// An error for a directory that exceeds the depth limit. The caller reports and clears it.
     pub(super) depth_limit_error: Option<Failure>,
@@ -53,8 +54,7 @@ pub(super) struct Index {
     ignore: Vec<String>,
     /// The folder's device and inode.
     root_identity: Option<(u64, u64)>,
-    /// Keyed by relative path with a trailing slash. The root has the empty key.
-    directories: BTreeMap<String, Directory>,
+    directories: Directories,
     /// Symlinks and unreadable entries, by relative path. Only directory keys end with a slash.
     failures: BTreeMap<String, (PathBuf, Failure)>,
     /// The most recently changed files: first the ordinary ones, then those that match `APPENDABLE_PATTERNS`.
@@ -63,29 +63,8 @@ pub(super) struct Index {
     sweeps: Sweeps,
     coverage: Coverage,
     poll_count: usize,
-    changes: Changes,
-}
-
-/// The result of a poll.
-#[derive(Debug, Default)]
-pub(super) struct Changes {
-    /// The folder was listed from scratch: at the start, or after it was mounted or replaced.
-    pub(super) is_first_listing: bool,
-    /// New and changed files. A file that arrived inside a new directory is paired with that directory's change time.
-    pub(super) files: Vec<(String, Option<u64>)>,
-}
-
-#[derive(Debug)]
-struct Directory {
-    path: PathBuf,
-    /// Maps each entry name to its inode and the number of the last poll that found it.
-    names: HashMap<OsString, (u64, usize)>,
-    timestamps: [i64; 4],
-    device: u64,
-    checked_at: Instant,
-    read_at: Instant,
-    read_in_poll: usize,
-    read_again_at: Option<Instant>,
+    /// The folder is being listed from scratch: at the start, or after it was mounted or replaced.
+    is_first_listing: bool,
 }
 
 /// The last key that each sweep has visited.
@@ -113,15 +92,6 @@ struct Coverage {
     overwritten_at: Option<Instant>,
 }
 
-fn directory_timestamps(directory: &Metadata) -> [i64; 4] {
-    [
-        directory.mtime(),
-        directory.mtime_nsec(),
-        directory.ctime(),
-        directory.ctime_nsec(),
-    ]
-}
-
 /// Returns up to `count` keys after `cursor`, wrapping around, and moves the cursor to the last of them.
 fn next_keys<T>(map: &BTreeMap<String, T>, cursor: &mut String, count: usize) -> Vec<String> {
     let after = map.range::<str, _>((Excluded(cursor.as_str()), Unbounded));
@@ -130,15 +100,13 @@ fn next_keys<T>(map: &BTreeMap<String, T>, cursor: &mut String, count: usize) ->
     keys
 }
 
-fn keys_with_prefix<T>(map: &BTreeMap<String, T>, prefix: &str) -> Vec<String> {
-    let keys = map.range::<str, _>((Included(prefix), Unbounded)).map(|(key, _)| key);
-    keys.take_while(|key| key.starts_with(prefix)).cloned().collect()
-}
-
 /// Moves `newest` (latest first) to the front of `recent`, then deduplicates and truncates the list to `limit`.
-fn promote<'a>(recent: &mut VecDeque<String>, newest: impl Iterator<Item = &'a str>, limit: usize) {
+fn promote(recent: &mut VecDeque<String>, newest: Vec<String>, limit: usize) {
+    if newest.is_empty() {
+        return;
+    }
     let mut seen = BTreeSet::new();
-    let names = newest.map(str::to_owned).chain(std::mem::take(recent));
+    let names = newest.into_iter().chain(std::mem::take(recent));
     recent.extend(names.filter(|name| seen.insert(name.clone())).take(limit));
 }
 
@@ -147,62 +115,33 @@ pub(super) fn list(folder: &Path, depth: usize, ignore: &[String]) -> Result<(Li
     let mut index = Index::default();
     index.refresh(folder, depth, ignore, &Listing::default())?;
     let failure = index.first_failure().or(index.depth_limit_error);
-    Ok((index.listing, failure))
-}
-
-impl Directory {
-    fn new(path: PathBuf, metadata: &Metadata) -> Self {
-        Self {
-            path,
-            names: HashMap::new(),
-            timestamps: directory_timestamps(metadata),
-            device: metadata.dev(),
-            checked_at: Instant::now(),
-            read_at: Instant::now(),
-            read_in_poll: 0,
-            read_again_at: Some(Instant::now() + REREAD_DELAY),
-        }
-    }
-
-    /// Re-reads the directory and returns the removed names. New and replaced names are pushed to `added`, even if the
-    /// read later fails.
-    fn read(&mut self, poll: usize, added: &mut Vec<OsString>) -> std::io::Result<Vec<OsString>> {
-        (self.read_in_poll, self.read_at) = (poll, Instant::now());
-        self.read_again_at.take_if(|at| *at <= Instant::now());
-        for entry in fs::read_dir(&self.path)? {
-            let entry = entry?;
-            let before = self.names.insert(entry.file_name(), (entry.ino(), poll));
-            if before.is_none_or(|(inode, _)| inode != entry.ino()) {
-                added.push(entry.file_name());
-            }
-        }
-        let removed = self.names.extract_if(|_, (_, found_in)| *found_in != poll);
-        Ok(removed.map(|(name, _)| name).collect())
-    }
+    let mut listing = Listing::default();
+    index.catalog.for_each(|entry| listing.extend([entry]));
+    index.catalog.store.check()?;
+    Ok((listing, failure))
 }
 
 impl Index {
-    /// Polls the folder, always checking the files in `watched`. Changes found during a failed poll are returned by the
-    /// next poll.
+    /// Polls the folder, always checking the files in `watched`. Changes accumulate in the catalog until they are taken.
+    /// Returns whether the folder was listed from scratch.
     pub(super) fn refresh(
         &mut self,
         folder: &Path,
         max_depth: usize,
         ignore: &[String],
         watched: &Listing,
-    ) -> Result<Changes, Failure> {
+    ) -> Result<bool, Failure> {
         let metadata = io_context(folder, "list the directory", fs::metadata(folder))?;
         let root_identity = Some((metadata.dev(), metadata.ino()));
-        if self.root_identity != root_identity {
+        if self.root_identity != root_identity || self.check().is_err() {
             *self = Self {
                 root_identity,
                 max_depth,
                 ignore: ignore.to_vec(),
                 ..Self::default()
             };
-            self.directories
-                .insert(String::new(), Directory::new(folder.to_owned(), &metadata));
-            self.changes.is_first_listing = true;
+            self.directories.add("", folder.to_owned(), &metadata);
+            self.is_first_listing = true;
         }
         self.poll_count += 1;
         let started_at = Instant::now();
@@ -222,7 +161,13 @@ impl Index {
         }
         self.update_recent();
         self.update_coverage(started_at);
-        Ok(std::mem::take(&mut self.changes))
+        self.check()?;
+        Ok(std::mem::take(&mut self.is_first_listing))
+    }
+
+    /// Fails if the listing could not be stored or read. The next poll then lists the folder from scratch.
+    pub(super) fn check(&self) -> Result<(), Failure> {
+        self.catalog.store.check().and(self.directories.store.check())
     }
 
     /// Returns an instant such that every file created before it has been found. If the scanner is known to reuse
@@ -243,11 +188,11 @@ impl Index {
     fn update_coverage(&mut self, started_at: Instant) {
         let coverage = &mut self.coverage;
         coverage.file_sweep_poll_starts.push_back(started_at);
-        while coverage.file_sweep_poll_starts.len() > 1 + self.listing.by_name().len() / FILES_PER_POLL {
+        while coverage.file_sweep_poll_starts.len() > 1 + self.catalog.len() / FILES_PER_POLL {
             coverage.file_sweep_poll_starts.pop_front();
         }
         if (self.poll_count - 1).is_multiple_of(1 + self.directories.len() / DIRECTORY_ENTRIES_PER_POLL) {
-            let up_to_date_at = self.directories.values().map(|directory| {
+            coverage.names_complete_at = self.directories.earliest(|directory| {
                 // An mtime without nanoseconds may be rounded, and so hide a second change until the re-read.
                 let may_be_rounded = directory.read_again_at.is_some() && directory.timestamps[1] == 0;
                 if coverage.devices_with_reliable_mtime.contains(&directory.device) && !may_be_rounded {
@@ -256,7 +201,6 @@ impl Index {
                     directory.read_at
                 }
             });
-            coverage.names_complete_at = up_to_date_at.min();
         }
     }
 
@@ -273,21 +217,19 @@ impl Index {
     }
 
     fn is_full(&self) -> bool {
-        self.listing.by_name().len() + self.directories.len() > ENTRIES_MAX
+        self.catalog.len() + self.directories.len() > ENTRIES_MAX
     }
 
     fn poll_directories(&mut self) {
         let recent = self.recent_directories.iter().flat_map(|prefix| ancestors(prefix));
         let recent = BTreeSet::from_iter(recent.map(str::to_owned));
         let mut due = recent.clone();
-        due.extend(next_keys(
-            &self.directories,
-            &mut self.sweeps.directory_stat_cursor,
-            DIRECTORY_STATS_PER_POLL,
-        ));
+        for _ in 0..DIRECTORY_STATS_PER_POLL.min(self.directories.len()) {
+            let next = self.directories.next_after(&mut self.sweeps.directory_stat_cursor);
+            due.extend(next.map(|directory| directory.prefix));
+        }
         for prefix in due {
-            if let Some((name, directory)) = prefix.strip_suffix('/').zip(self.directories.get(&prefix)) {
-                let path = directory.path.clone();
+            if let Some((name, Directory { path, .. })) = prefix.strip_suffix('/').zip(self.directories.get(&prefix)) {
                 match fs::symlink_metadata(&path) {
                     Ok(metadata) if metadata.is_dir() => {
                         self.check_directory(&prefix, &metadata, recent.contains(&prefix))
@@ -301,13 +243,12 @@ impl Index {
             if self.sweeps.entries_charged >= DIRECTORY_ENTRIES_PER_POLL {
                 break;
             }
-            for prefix in next_keys(&self.directories, &mut self.sweeps.directory_read_cursor, 1) {
-                let directory = &self.directories[&prefix];
-                self.sweeps.entries_charged += OPEN_COST + directory.names.len();
+            if let Some(directory) = self.directories.next_after(&mut self.sweeps.directory_read_cursor) {
+                self.sweeps.entries_charged += OPEN_COST + directory.name_count;
                 // Skip the root, which is always polled as recent, and any directory that has been replaced by a
                 // symlink.
-                if !prefix.is_empty() && !directory.path.is_symlink() {
-                    self.read_directory(&prefix, None);
+                if !directory.prefix.is_empty() && !directory.path.is_symlink() {
+                    self.read_directory(&directory.prefix, None);
                 }
             }
         }
@@ -323,51 +264,57 @@ impl Index {
             self.recent_files
                 .iter()
                 .flatten()
-                .chain(watched.by_name().keys())
+                .chain(watched.values().map(|entry| &entry.name))
                 .cloned(),
         );
-        let mut swept = next_keys(self.listing.by_name(), &mut self.sweeps.file_cursor, FILES_PER_POLL);
-        swept.retain(|name| !due.contains(name));
-        self.examine_known(due);
-        let changes_before_sweep = self.changes.files.len();
-        self.examine_known(swept);
-        let mut overwritten = self.changes.files[changes_before_sweep..].iter();
-        if overwritten.any(|(name, _)| self.listing.get(name).is_some_and(may_start_scan)) {
-            self.coverage.overwritten_at = Some(Instant::now());
+        for entry in self.catalog.next_files(&mut self.sweeps.file_cursor, FILES_PER_POLL) {
+            let is_due = due.remove(&entry.name);
+            if self.reexamine(&entry) && !is_due && may_start_scan(&entry) {
+                self.coverage.overwritten_at = Some(Instant::now());
+            }
         }
-    }
-
-    fn examine_known(&mut self, names: impl IntoIterator<Item = String>) {
-        for name in names {
-            let listed = self.listing.get(&name).map(|entry| &entry.path);
-            if let Some(path) = listed.or(self.failures.get(&name).map(|(path, _)| path)).cloned() {
-                self.examine(name.trim_end_matches('/'), path, None);
+        for name in due {
+            if let Some(entry) = self.catalog.get(&name) {
+                self.reexamine(&entry);
+            } else if let Some((path, _)) = self.failures.get(&name) {
+                self.examine(name.trim_end_matches('/'), path.clone(), None);
             }
         }
     }
 
+    /// Checks a listed file, and returns whether it was overwritten.
+    fn reexamine(&mut self, entry: &Entry) -> bool {
+        if fs::symlink_metadata(&entry.path).is_ok_and(|file| file.is_file() && entry.is_current(&file)) {
+            self.failures.remove(&entry.name);
+            return false;
+        }
+        self.examine(&entry.name, entry.path.clone(), None);
+        let current = self.catalog.get(&entry.name);
+        current.is_some_and(|current| current.fingerprint != entry.fingerprint)
+    }
+
     fn update_recent(&mut self) {
-        let mut changed = Vec::from_iter(self.changes.files.iter().filter_map(|(name, _)| self.listing.get(name)));
-        if changed.is_empty() {
-            return;
+        let (mut files, mut directories) = ([Vec::new(), Vec::new()], Vec::<String>::new());
+        self.catalog.for_each_changed_name(|name| {
+            let directory = split_path(&name).0;
+            if directories.len() < MAX_RECENT_DIRECTORIES && !directories.iter().any(|known| known == directory) {
+                directories.push(directory.to_owned());
+            }
+            let is_appendable = APPENDABLE_PATTERNS.iter().any(|pattern| glob_matches(pattern, &name));
+            let newest = &mut files[usize::from(is_appendable)];
+            if newest.len() < MAX_RECENT_FILES {
+                newest.push(name);
+            }
+        });
+        for (recent, newest) in self.recent_files.iter_mut().zip(files) {
+            promote(recent, newest, MAX_RECENT_FILES);
         }
-        changed.sort_unstable_by_key(|entry| std::cmp::Reverse(entry.modified_ms));
-        let names = || changed.iter().map(|entry| entry.name.as_str());
-        for (recent, appendable) in self.recent_files.iter_mut().zip([false, true]) {
-            let matching = names()
-                .filter(|name| APPENDABLE_PATTERNS.iter().any(|pattern| glob_matches(pattern, name)) == appendable);
-            promote(recent, matching, MAX_RECENT_FILES);
-        }
-        promote(
-            &mut self.recent_directories,
-            names().map(|name| split_path(name).0),
-            MAX_RECENT_DIRECTORIES,
-        );
+        promote(&mut self.recent_directories, directories, MAX_RECENT_DIRECTORIES);
     }
 
     /// Re-reads a known directory if it has changed or a periodic read is due.
     fn check_directory(&mut self, prefix: &str, metadata: &Metadata, is_recent: bool) {
-        let Some(directory) = self.directories.get_mut(prefix) else {
+        let Some(mut directory) = self.directories.get(prefix) else {
             return;
         };
         if directory.read_in_poll == self.poll_count {
@@ -382,23 +329,28 @@ impl Index {
             directory.read_again_at = Some(now + REREAD_DELAY);
         }
         (directory.timestamps, directory.checked_at) = (directory_timestamps(metadata), now);
+        self.directories.update(&directory);
         let is_due = directory.read_again_at.is_some_and(|at| at <= now)
             || (is_recent
-                && self.poll_count - directory.read_in_poll > directory.names.len() / DIRECTORY_ENTRIES_PER_POLL);
+                && self.poll_count - directory.read_in_poll > directory.name_count / DIRECTORY_ENTRIES_PER_POLL);
         if has_changed || is_due || self.failures.contains_key(prefix) {
             self.read_directory(prefix, None);
         }
     }
 
     fn read_directory(&mut self, prefix: &str, arrived_ms: Option<u64>) {
-        let Some(directory) = self.directories.get_mut(prefix) else {
+        let Some(mut directory) = self.directories.get(prefix) else {
             return;
         };
         if directory.read_in_poll == self.poll_count {
             return;
         }
         let (path, mut added) = (directory.path.clone(), Vec::new());
-        let removed = match directory.read(self.poll_count, &mut added) {
+        (directory.read_in_poll, directory.read_at) = (self.poll_count, Instant::now());
+        directory.read_again_at.take_if(|at| *at <= Instant::now());
+        let result = self.directories.read(&mut directory, &mut added);
+        self.directories.update(&directory);
+        let removed = match result {
             Err(error) if error.kind() == ErrorKind::NotFound && !prefix.is_empty() => {
                 return self.remove(prefix.trim_end_matches('/'), &path);
             }
@@ -409,13 +361,19 @@ impl Index {
             self.failures.insert(prefix.to_owned(), (path.clone(), failure));
             Vec::new()
         });
-        for file_name in removed {
+        for key in removed {
+            let Some(file_name) = self.directories.name(prefix, key) else {
+                continue;
+            };
             self.remove(
                 &format!("{prefix}{}", file_name.to_string_lossy()),
                 &path.join(&file_name),
             );
         }
-        for file_name in added {
+        for key in added {
+            let Some(file_name) = self.directories.name(prefix, key) else {
+                continue;
+            };
             let text = file_name.to_string_lossy();
             if !self.is_full() && !is_skipped(&text, &self.ignore) {
                 self.examine(&format!("{prefix}{text}"), path.join(&file_name), arrived_ms);
@@ -434,18 +392,19 @@ impl Index {
         };
         match metadata {
             Ok(file) if file.is_file() => {
-                if self.listing.get(name).is_none_or(|entry| !entry.is_current(&file)) {
+                let listed = self.catalog.get(name);
+                if listed.as_ref().is_none_or(|entry| !entry.is_current(&file)) {
                     self.remove_tree(name);
                     let mut entry = Entry::new(path, name.to_owned(), &file);
-                    if !self.changes.is_first_listing || may_be_fresh(file.ctime(), time::now()) {
+                    if !self.is_first_listing || may_be_fresh(file.ctime(), time::now()) {
                         entry.corrected_mtime_ms = self.clock.correct(entry.modified_ms, time::now());
                     }
-                    self.listing.insert(entry);
-                    self.changes.files.push((name.to_owned(), arrived_ms));
+                    entry.first_modified_ms = listed.map_or(entry.modified_ms, |listed| listed.first_modified_ms);
+                    self.catalog.insert(&entry, arrived_ms);
                 }
             }
             Ok(directory) if directory.is_dir() => {
-                self.listing.remove(name);
+                self.catalog.remove(name);
                 self.visit_directory(&format!("{name}/"), path, &directory, arrived_ms);
             }
             Ok(other) => {
@@ -461,7 +420,7 @@ impl Index {
     }
 
     fn visit_directory(&mut self, prefix: &str, path: PathBuf, metadata: &Metadata, arrived_ms: Option<u64>) {
-        if self.directories.contains_key(prefix) {
+        if self.directories.get(prefix).is_some() {
             self.check_directory(prefix, metadata, true);
         } else if prefix.matches('/').count() > self.max_depth {
             let reason = format!(
@@ -471,13 +430,12 @@ impl Index {
             self.depth_limit_error =
                 Some(files::failure(&path, reason).with_hint("move its scans up, or add it to `ignore`"));
         } else {
-            self.directories
-                .insert(prefix.to_owned(), Directory::new(path, metadata));
-            let is_new_directory = !self.changes.is_first_listing;
+            self.directories.add(prefix, path, metadata);
+            let is_new_directory = !self.is_first_listing;
             if is_new_directory {
                 promote(
                     &mut self.recent_directories,
-                    [prefix].into_iter(),
+                    vec![prefix.to_owned()],
                     MAX_RECENT_DIRECTORIES,
                 );
             }
@@ -488,27 +446,24 @@ impl Index {
     /// Removes an entry from the index and from its parent's cached names, so that it is re-examined if it is still on
     /// disk.
     fn remove(&mut self, name: &str, path: &Path) {
-        self.listing.remove(name);
+        self.catalog.remove(name);
         self.failures.remove(name);
         self.remove_tree(name);
-        if let Some((directory, file_name)) = self.directories.get_mut(split_path(name).0).zip(path.file_name()) {
-            directory.names.remove(file_name);
+        if let Some(file_name) = path.file_name() {
+            self.directories.remove_name(split_path(name).0, file_name);
         }
     }
 
     fn remove_tree(&mut self, name: &str) {
         let prefix = format!("{name}/");
-        if !self.directories.contains_key(&prefix) {
+        if self.directories.get(&prefix).is_none() {
             return;
         }
-        for key in keys_with_prefix(&self.directories, &prefix) {
-            self.directories.remove(&key);
-        }
-        for key in keys_with_prefix(&self.failures, &prefix) {
+        self.directories.remove_tree(&prefix);
+        self.catalog.remove_tree(&prefix);
+        let [start, end] = prefix_range(&prefix);
+        for key in Vec::from_iter(self.failures.range(start..end).map(|(key, _)| key.clone())) {
             self.failures.remove(&key);
-        }
-        for key in keys_with_prefix(self.listing.by_name(), &prefix) {
-            self.listing.remove(&key);
         }
     }
 }

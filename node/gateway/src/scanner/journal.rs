@@ -1,20 +1,24 @@
 //! A persistent record of the scanner files delivered to the cluster. Losing an entry only causes a duplicate request,
 //! which the cluster detects.
 
+mod table;
+
 use std::array::from_fn;
 use std::collections::BTreeMap;
-use std::fs::{self, File};
-use std::io::{self, Write as _};
+use std::fs::File;
+use std::io::{self, BufReader, BufWriter, Read, Write as _};
 use std::path::{Path, PathBuf};
 
 use portcullis_command::failure::Failure;
 use portcullis_command::files;
 use portcullis_domain::id::Digest;
 
-use super::listing::{Entry, Fingerprint, Listing, fingerprint_of};
+use self::table::Table;
+use super::catalog::Catalog;
+use super::listing::{Entry, Fingerprint, fingerprint_of};
 use super::sender::Registration;
 use super::settings::Scanner;
-use crate::state::{io_context, replace_file};
+use crate::state::{io_context, replace_file_with};
 
 /// The journal is compacted once it has `2 * live + COMPACTION_SLACK` entries, where `live` is the number of files and
 /// log records that still exist.
@@ -37,10 +41,10 @@ pub(super) struct Journal {
     cluster: Fingerprint,
     /// Maps each handled file to the scanner's [`watermark`] just before submission, or to 0 if it was skipped as too
     /// old.
-    handled: BTreeMap<Fingerprint, u64>,
+    handled: Table,
     /// Like `handled`, but with keys that stay the same when a file is moved to another directory. Also holds
     /// [`NO_FILES_MARKER`] and the [`listed_marker`].
-    move_keys: BTreeMap<Fingerprint, u64>,
+    move_keys: Table,
     /// Incremented whenever the cluster is restored or replaced, even if no entry is removed.
     pub(super) rollbacks: u64,
 }
@@ -71,11 +75,13 @@ fn encode<'a>(rows: impl IntoIterator<Item = (&'a Fingerprint, &'a u64)>, flag: 
     bytes
 }
 
-fn decode(row: &[u8; 24]) -> (Fingerprint, u64) {
-    (
-        from_fn(|index| row[index]),
-        u64::from_be_bytes(from_fn(|index| row[16 + index])),
-    )
+/// Returns `None` at the end of the file. A crash may have torn the last row.
+fn read_row(file: &mut impl Read) -> io::Result<Option<(Fingerprint, u64)>> {
+    let (mut key, mut value) = ([0; 16], [0; 8]);
+    match file.read_exact(&mut key).and_then(|()| file.read_exact(&mut value)) {
+        Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => Ok(None),
+        read => read.map(|()| Some((key, u64::from_be_bytes(value)))),
+    }
 }
 
 impl Journal {
@@ -83,38 +89,69 @@ impl Journal {
     pub(super) fn open(state_dir: &Path, scanner: &str, since_ms: u64) -> Result<Self, Failure> {
         // Hash the scanner name, since it may contain a slash.
         let path = state_dir.join(format!("{:.16}.journal", Digest::of(scanner.as_bytes()).to_string()));
-        let bytes = match fs::read(&path) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => encode(
-                [(&Fingerprint::default(), &since_ms), (&NO_FILES_MARKER, &MOVE_KEY_FLAG)],
-                0,
-            ),
-            read => io_context(&path, "read the file", read)?,
-        };
-        // A crash may have torn the last row.
-        let mut rows = bytes.as_chunks().0.iter().map(decode);
-        let Some((cluster, since_ms)) = rows.next() else {
-            return Err(
-                files::failure(&path, "the journal is damaged").with_hint("delete it; no scan is recorded twice")
-            );
-        };
-        let (handled, move_keys): (Vec<_>, Vec<_>) = rows.partition(|(_, value)| *value < MOVE_KEY_FLAG);
-        let journal = Self {
+        Self::load(path, since_ms)
+    }
+
+    fn load(path: PathBuf, since_ms: u64) -> Result<Self, Failure> {
+        let mut journal = Self {
             path,
             since_ms,
-            cluster,
-            handled: handled.into_iter().collect(),
-            move_keys: move_keys
-                .into_iter()
-                .map(|(key, value)| (key, value - MOVE_KEY_FLAG))
-                .collect(),
+            cluster: Fingerprint::default(),
+            handled: Table::default(),
+            move_keys: Table::default(),
             rollbacks: 0,
         };
+        match File::open(&journal.path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {
+                journal.move_keys.insert(NO_FILES_MARKER, 0);
+            }
+            opened => journal.read_rows(io_context(&journal.path, "read the file", opened)?)?,
+        }
         journal.rewrite().map(|()| journal)
     }
 
+    fn read_rows(&mut self, file: File) -> Result<(), Failure> {
+        let mut file = BufReader::new(file);
+        let mut next_row = || io_context(&self.path, "read the file", read_row(&mut file));
+        (self.cluster, self.since_ms) = next_row()?.ok_or_else(|| {
+            files::failure(&self.path, "the journal is damaged").with_hint("delete it; no scan is recorded twice")
+        })?;
+        while let Some((key, value)) = next_row()? {
+            match value.checked_sub(MOVE_KEY_FLAG) {
+                Some(value) => self.move_keys.insert(key, value),
+                None => self.handled.insert(key, value),
+            };
+        }
+        Ok(())
+    }
+
+    /// Fails if a lookup table has failed, which makes every file look new. Nothing is written in that state.
+    pub(super) fn check(&self) -> Result<(), Failure> {
+        self.handled.store.check().and(self.move_keys.store.check())
+    }
+
+    /// Rebuilds failed lookup tables from the file. This counts as a rollback, because it drops unwritten entries.
+    pub(super) fn reload_if_failed(&mut self) -> Result<(), Failure> {
+        if self.check().is_err() {
+            *self = Self {
+                rollbacks: self.rollbacks + 1,
+                ..Self::load(self.path.clone(), self.since_ms)?
+            };
+        }
+        Ok(())
+    }
+
     fn rewrite(&self) -> Result<(), Failure> {
-        let rows = encode([(&self.cluster, &self.since_ms)].into_iter().chain(&self.handled), 0);
-        replace_file(&self.path, &[rows, encode(&self.move_keys, MOVE_KEY_FLAG)].concat())
+        let write_rows = |file: &File| {
+            let mut file = BufWriter::new(file);
+            file.write_all(&encode([(&self.cluster, &self.since_ms)], 0))?;
+            for (table, flag) in [(&self.handled, 0), (&self.move_keys, MOVE_KEY_FLAG)] {
+                table.try_for_each(|key, value| file.write_all(&encode([(&key, &value)], flag)))?;
+            }
+            self.check().map_err(|failure| io::Error::other(failure.what))?;
+            file.flush()
+        };
+        replace_file_with(&self.path, write_rows)
     }
 
     /// Returns the path of the file that records where the folder is mounted.
@@ -124,7 +161,7 @@ impl Journal {
 
     /// Returns whether all entries were written by 0.5.0 or earlier, and none of their files has been listed since.
     pub(super) fn has_only_legacy_rows(&self) -> bool {
-        self.move_keys.is_empty() && !self.handled.is_empty()
+        self.move_keys.len() == 0 && self.handled.len() > 0
     }
 
     /// Binds the journal to the registration's cluster. After a restore, removes the entries that the cluster may have
@@ -137,10 +174,8 @@ impl Journal {
             }
             let has_changed = self.cluster != Fingerprint::default() || registration.restored_until_ms.is_some();
             self.cluster = from_fn(|at| digest[at]);
-            self.handled
-                .retain(|_, at| *at < watermark(registration.restored_until_ms));
-            self.move_keys
-                .retain(|_, at| *at < watermark(registration.restored_until_ms));
+            self.handled.retain_below(watermark(registration.restored_until_ms));
+            self.move_keys.retain_below(watermark(registration.restored_until_ms));
             self.rollbacks += u64::from(has_changed || self.handled.len() < previous_len);
             self.rewrite()?;
         }
@@ -154,38 +189,43 @@ impl Journal {
         let since_ms = last_scan.map(|at| at.saturating_sub(RESTORE_MARGIN_MS));
         if let Some(since_ms) = since_ms.filter(|at| *at < self.since_ms) {
             self.since_ms = since_ms;
-            self.handled.clear();
-            self.move_keys = BTreeMap::from([(NO_FILES_MARKER, 0)]);
+            (self.handled, self.move_keys) = Default::default();
+            self.move_keys.insert(NO_FILES_MARKER, 0);
             self.rollbacks += 1;
         }
     }
 
     /// On the first listing, records files older than `since_ms` as skipped and returns their number. Later owner or
     /// permission changes then cannot make them look new.
-    pub(super) fn skip_old_files(&mut self, listing: &Listing) -> Result<usize, Failure> {
+    pub(super) fn skip_old_files(&mut self, catalog: &Catalog) -> Result<usize, Failure> {
         // An empty folder may be a mount point whose share is not mounted yet.
-        if listing.by_name().is_empty() || self.move_keys.remove(&NO_FILES_MARKER).is_none() {
+        if catalog.len() == 0 || self.move_keys.get(&NO_FILES_MARKER).is_none() {
             return Ok(0);
         }
-        let old = listing.values().filter(|entry| entry.modified_ms < self.since_ms);
-        self.handled.extend(old.map(|entry| (entry.fingerprint, 0)));
+        catalog.for_each(|entry| {
+            if entry.modified_ms < self.since_ms {
+                self.handled.insert(entry.fingerprint, 0);
+            }
+        });
+        catalog.store.check()?;
+        self.move_keys.remove(&NO_FILES_MARKER);
         self.rewrite()?;
         Ok(self.handled.len())
     }
 
     /// Returns whether the folder has never been listed, even as an empty folder.
     pub(super) fn is_unused(&self) -> bool {
-        self.move_keys.len() == 1 && self.move_keys.contains_key(&NO_FILES_MARKER)
+        self.move_keys.len() == 1 && self.move_keys.get(&NO_FILES_MARKER).is_some()
     }
 
     pub(super) fn is_fully_listed(&self, scanner: &Scanner) -> bool {
-        self.move_keys.contains_key(&listed_marker(scanner))
+        self.move_keys.get(&listed_marker(scanner)).is_some()
     }
 
     /// Records that every directory was readable and that all old files are in the journal.
     pub(super) fn mark_fully_listed(&mut self, scanner: &Scanner, has_files: bool) -> Result<(), Failure> {
-        let saw_first_files = has_files && self.move_keys.remove(&NO_FILES_MARKER).is_some();
-        if self.move_keys.insert(listed_marker(scanner), 0).is_none() || saw_first_files {
+        let saw_first_files = has_files && self.move_keys.remove(&NO_FILES_MARKER);
+        if self.move_keys.insert(listed_marker(scanner), 0) || saw_first_files {
             self.rewrite()?;
         }
         Ok(())
@@ -200,7 +240,6 @@ impl Journal {
         self.move_keys
             .get(&entry.move_key())
             .or_else(|| self.move_keys.get(&entry.skipped_file_move_key()))
-            .copied()
     }
 
     /// Records files that need no submission, each with its [`watermark`].
@@ -216,30 +255,30 @@ impl Journal {
 
     /// Adds move keys for already recorded files, so that they are recognised after a move.
     pub(super) fn add_move_keys<'a>(&mut self, files: impl IntoIterator<Item = &'a Entry>) -> Result<(), Failure> {
-        let mut bytes = Vec::new();
-        for entry in files {
-            let Some(&file_watermark) = self.handled.get(&entry.fingerprint) else {
-                continue;
-            };
-            let move_key = if file_watermark == 0 {
-                entry.skipped_file_move_key()
-            } else {
-                entry.move_key()
-            };
-            if self
-                .move_keys
-                .get(&move_key)
-                .is_none_or(|known| *known < file_watermark)
-            {
-                self.move_keys.insert(move_key, file_watermark);
-                bytes.extend(encode([(&move_key, &file_watermark)], MOVE_KEY_FLAG));
-            }
+        let rows = BTreeMap::from_iter(files.into_iter().filter_map(|entry| self.index_move_key(entry)));
+        self.append_bytes(&encode(&rows, MOVE_KEY_FLAG))
+    }
+
+    /// Adds a recorded file to `move_keys`. Returns the row unless it was already there.
+    fn index_move_key(&mut self, entry: &Entry) -> Option<(Fingerprint, u64)> {
+        let file_watermark = self.handled.get(&entry.fingerprint)?;
+        let move_key = match file_watermark {
+            0 => entry.skipped_file_move_key(),
+            _ => entry.move_key(),
+        };
+        if self
+            .move_keys
+            .get(&move_key)
+            .is_some_and(|known| known >= file_watermark)
+        {
+            return None;
         }
-        self.append_bytes(&bytes)
+        self.move_keys.insert(move_key, file_watermark);
+        Some((move_key, file_watermark))
     }
 
     pub(super) fn contains(&self, fingerprint: &Fingerprint) -> bool {
-        self.handled.contains_key(fingerprint)
+        self.handled.get(fingerprint).is_some()
     }
 
     /// Records submitted files. `registration` must have been fetched before the submission.
@@ -266,17 +305,20 @@ impl Journal {
         if self.contains(&log) {
             return Ok(());
         }
-        let latest = records.try_fold(0_u64, |latest, key| Some(latest.max(*self.handled.get(&key)?)));
+        let latest = records.try_fold(0_u64, |latest, key| Some(latest.max(self.handled.get(&key)?)));
         latest.map_or(Ok(()), |at| self.append(BTreeMap::from([(log, at)])))
     }
 
     fn append(&mut self, rows: BTreeMap<Fingerprint, u64>) -> Result<(), Failure> {
         let appended = self.append_bytes(&encode(&rows, 0));
-        self.handled.extend(rows);
+        for (key, value) in rows {
+            self.handled.insert(key, value);
+        }
         appended
     }
 
     fn append_bytes(&self, bytes: &[u8]) -> Result<(), Failure> {
+        self.check()?;
         if bytes.is_empty() {
             return Ok(());
         }
@@ -290,17 +332,31 @@ impl Journal {
 
     /// Drops entries for deleted files once enough have accumulated. Retains the listed files, the records in `logs`,
     /// and the move keys of skipped files, which may reappear.
-    pub(super) fn compact(&mut self, listing: &Listing, logs: &[&[Fingerprint]]) -> Result<(), Failure> {
-        let live = listing.by_name().len() + logs.iter().map(|records| records.len()).sum::<usize>();
-        if listing.by_name().is_empty() || self.handled.len() < 2 * live + COMPACTION_SLACK {
+    pub(super) fn compact(&mut self, catalog: &Catalog, logs: &[&[Fingerprint]]) -> Result<(), Failure> {
+        let live = catalog.len() + logs.iter().map(|records| records.len()).sum::<usize>();
+        if catalog.len() == 0 || self.handled.len() < 2 * live + COMPACTION_SLACK {
             return Ok(());
         }
-        let live_keys = listing.values().map(|entry| entry.fingerprint).chain(logs.concat());
-        self.handled = live_keys
-            .filter_map(|key| Some((key, *self.handled.get(&key)?)))
-            .collect();
-        self.move_keys.retain(|_, at| *at == 0);
-        self.rewrite()?;
-        self.add_move_keys(listing.values())
+        let mut retained = Table::default();
+        let mut retain = |key: Fingerprint| {
+            if let Some(value) = self.handled.get(&key) {
+                retained.insert(key, value);
+            }
+        };
+        catalog.for_each(|entry| retain(entry.fingerprint));
+        logs.concat().into_iter().for_each(retain);
+        catalog.store.check().and(self.check())?;
+        self.handled = retained;
+        self.move_keys.retain_below(1);
+        catalog.for_each(|entry| {
+            self.index_move_key(&entry);
+        });
+        catalog.store.check()?;
+        self.rewrite()
+    }
+
+    #[cfg(test)]
+    pub(super) fn fill_disk(&self) {
+        self.handled.store.fill_disk();
     }
 }

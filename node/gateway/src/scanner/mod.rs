@@ -1,6 +1,7 @@
 //! `portcullis scanner run` and `submit`: read the files of installed scanners and submit them to the cluster.
 
 mod arrivals;
+mod catalog;
 mod catch_up;
 mod clock;
 mod device_clock;
@@ -13,6 +14,7 @@ mod logs;
 mod metrics;
 mod mount;
 mod request;
+mod scratch;
 mod sender;
 mod settings;
 mod skipped;
@@ -111,6 +113,7 @@ pub async fn run(global: &GlobalOptions, output: &mut Output, command: &GatewayC
 
 async fn serve(cluster: Cluster, output: &mut Output, settings: Settings) -> Result<(), Failure> {
     let _lock = lock_state_dir(&settings.state_dir)?;
+    scratch::set_directory(&settings.state_dir)?;
     let fence = Fence::open(&cluster, Some(&settings.state_dir), FOLLOW_COMMAND).await?;
     let sender = Sender::new(fence, Some(sender::load_or_create_key(&settings.state_dir)?));
     let scanner_metrics = Vec::from_iter(

@@ -125,7 +125,7 @@ pub(super) fn find_scans(path: &Path, scanner: &mut Scanner) -> Result<Vec<ScanG
     let (mut groups, failure) = logs.update(&listing, scanner, &is_wanted, None);
     failure.map_or(Ok(()), Err)?;
     let is_wanted = |entry: &Entry| is_wanted(entry) && !logs.contains(entry);
-    groups.extend(RecordCache::default().groups(&listing, scanner, &is_wanted));
+    groups.extend(RecordCache::default().groups(&listing, scanner, &is_wanted)?);
     groups.sort_by_key(ScanGroup::sort_key);
     let unread = unread::find(&listing, &groups, &is_wanted);
     logs.report_damage(std::time::Duration::ZERO, std::time::Instant::now());

@@ -34,7 +34,7 @@ fn record_xml(files: &[&str]) -> String {
 
 fn groups(scanner: &Scanner) -> Vec<ScanGroup> {
     let (listing, _) = index::list(&scanner.folder, 9, &scanner.ignore).unwrap();
-    let mut groups = RecordCache::default().groups(&listing, scanner, &|_| true);
+    let mut groups = RecordCache::default().groups(&listing, scanner, &|_| true).unwrap();
     groups.sort_by_key(|group| group.primary.name.clone());
     groups
 }
@@ -215,14 +215,14 @@ fn new_journal_rewinds_to_backup_of_restored_cluster() {
         let (listing, _) = index::list(&scanner.folder, 0, &[]).unwrap();
         let file = &listing["a.jpg"];
         let mut journal = Journal::open(root.path(), "north", file.modified_ms + 5 * DAY_MS).unwrap();
-        journal.skip_old_files(&listing).unwrap();
+        journal.skip_old_files(&(&listing).into()).unwrap();
         let last_scan = file.modified_ms - DAY_MS;
         let cluster = sender::Registration {
             restored_until_ms: is_restored.then_some(last_scan),
             ..registration("a", Some(last_scan))
         };
         journal.bind_to_cluster(&cluster).unwrap();
-        journal.skip_old_files(&listing).unwrap();
+        journal.skip_old_files(&(&listing).into()).unwrap();
         assert_eq!(journal.is_new(file), is_restored);
     }
 }
@@ -306,9 +306,9 @@ fn skips_old_files_only_on_first_start() {
         index::list(&scanner.folder, 0, &[]).unwrap().0
     };
     let open = || Journal::open(root.path(), "north", 1000).unwrap();
-    assert_eq!(open().skip_old_files(&add_old_file("b.jpg")).unwrap(), 1);
+    assert_eq!(open().skip_old_files(&(&add_old_file("b.jpg")).into()).unwrap(), 1);
     let (mut journal, listing) = (open(), add_old_file("c.jpg"));
-    assert_eq!(journal.skip_old_files(&listing).unwrap(), 0);
+    assert_eq!(journal.skip_old_files(&(&listing).into()).unwrap(), 0);
     assert_eq!(
         Vec::from_iter(listing.values().map(|entry| journal.is_new(entry))),
         [true, false, true]

@@ -168,29 +168,17 @@ impl Folder {
 
     /// Polls the folder and adds new files to `watched`. Returns the first non-fatal mount or listing error.
     fn poll(&mut self, scanner: &Scanner) -> Result<Option<Failure>, Failure> {
+        self.journal.reload_if_failed()?;
         // After a restore any file may be new again, so list from scratch instead of relying on an unfinished sweep.
         if self.logs.rollbacks != self.journal.rollbacks {
-            self.index = Index::default();
+            (self.index, self.listed_at) = (Index::default(), None);
         }
         let (name, folder) = (&scanner.name, &scanner.folder);
-        let changes = self.index.refresh(folder, DEPTH_MAX, &scanner.ignore, &self.watched)?;
-        let (listing, is_first_start) = (&self.index.listing, self.journal.is_unused());
+        let is_first_listing = self.index.refresh(folder, DEPTH_MAX, &scanner.ignore, &self.watched)?;
+        let (catalog, is_first_start) = (&mut self.index.catalog, self.journal.is_unused());
         // `old` is the number of files that were skipped as too old.
-        let (new, old) = match arrivals::classify(&changes, listing, &mut self.journal, scanner) {
-            Ok(classified) => classified,
-            Err(failure) => {
-                // Reset the index so that the next poll finds these changes again.
-                self.index = Index::default();
-                return Err(failure);
-            }
-        };
-        self.watched = self
-            .watched
-            .values()
-            .filter_map(|entry| listing.get(&entry.name))
-            .chain(new)
-            .collect();
-        let has_files = !listing.by_name().is_empty();
+        let mut old = 0;
+        let classified = arrivals::classify(is_first_listing, catalog, &mut self.journal, scanner, &mut old);
         if old > 0 {
             let (since, folder) = (time::format_date_time(self.journal.since_ms), folder.display());
             print_stderr(format!(
@@ -200,6 +188,22 @@ impl Folder {
             // report them.
             self.unread_to_report += if is_first_start { 0 } else { old };
         }
+        let new = match classified {
+            Ok(new) => new,
+            Err(failure) => {
+                // Reset the index so that the next poll finds these changes again.
+                self.index = Index::default();
+                return Err(failure);
+            }
+        };
+        self.watched = self
+            .watched
+            .values()
+            .filter_map(|entry| catalog.get(&entry.name))
+            .chain(new)
+            .collect();
+        catalog.store.check()?;
+        let has_files = catalog.len() > 0;
         if let Some(failure) = self.index.depth_limit_error.take() {
             print_stderr(format!("{name}: {failure}"));
             self.unread_to_report += 1;
@@ -228,7 +232,7 @@ impl Folder {
             false => self.logs.contains(entry) && self.index.is_recent(entry),
         });
         let scan_files = groups.iter().flat_map(|group| group.entries().chain(&group.background));
-        self.watched = active.chain(scan_files).collect();
+        self.watched = active.chain(scan_files).cloned().collect();
     }
 
     /// Polls the folder. Returns the scans that are not in the journal, and the first non-fatal error.
@@ -242,8 +246,9 @@ impl Folder {
         let is_new = |entry: &Entry| is_new(entry) && !self.logs.contains(entry);
         groups.extend(
             self.record_cache
-                .groups_among(&self.watched, &self.index.listing, scanner, &is_new),
+                .groups_among(&self.watched, &self.index.catalog, scanner, &is_new)?,
         );
+        self.journal.check()?;
         groups.sort_by_key(ScanGroup::sort_key);
         self.clock.correct(&mut groups, log_lines, scanner);
         let (mut previous, now) = (std::mem::take(&mut self.pending), Instant::now());
@@ -282,7 +287,7 @@ impl Folder {
             self.listed_at = self.index.complete_until().map(|at| at.min(started_at));
             self.logs.retire(&mut self.journal, now)?;
             self.journal
-                .compact(&self.index.listing, &self.logs.record_fingerprints())?;
+                .compact(&self.index.catalog, &self.logs.record_fingerprints())?;
         }
         Ok((groups, listing_error))
     }

@@ -1,7 +1,8 @@
 use super::*;
 
 fn poll(index: &mut Index, folder: &Path) -> usize {
-    index.refresh(folder, 9, &[], &Listing::default()).unwrap().files.len()
+    index.refresh(folder, 9, &[], &Listing::default()).unwrap();
+    index.catalog.take_changes(usize::MAX).len()
 }
 
 #[test]
@@ -16,9 +17,12 @@ fn bounded_polls_find_all_changes_without_directory_timestamps() {
         assert_eq!([(); 2].map(|()| poll(&mut index, root.path())), [2500, 0]);
         (0..2600).for_each(|nth| fs::write(path(nth), "rewritten or new").unwrap());
         (0..100).for_each(|nth| fs::remove_file(path(nth)).unwrap());
-        for directory in index.directories.values_mut() {
+        let mut cursor = String::new();
+        for _ in 0..index.directories.len() {
+            let mut directory = index.directories.next_after(&mut cursor).unwrap();
             (directory.timestamps, directory.read_again_at) =
                 (directory_timestamps(&directory.path.metadata().unwrap()), None);
+            index.directories.update(&directory);
         }
         let (written_at, mut total) = (Instant::now(), 0);
         let found = [(); 10].map(|()| {
@@ -34,10 +38,7 @@ fn bounded_polls_find_all_changes_without_directory_timestamps() {
                 .all(|count| *count <= FILES_PER_POLL + MAX_RECENT_FILES + 100),
             "{found:?}"
         );
-        assert_eq!(
-            (found.iter().sum::<usize>(), index.listing.by_name().len()),
-            (2500, 2500)
-        );
+        assert_eq!((found.iter().sum::<usize>(), index.catalog.len()), (2500, 2500));
     }
 }
 
@@ -46,10 +47,9 @@ fn tracks_path_changing_between_directory_symlink_and_file() {
     let (root, mut index) = (tempfile::tempdir().unwrap(), Index::default());
     let mut poll_state = || {
         poll(&mut index, root.path());
-        (
-            keys_with_prefix(index.listing.by_name(), "").join(" "),
-            index.first_failure().is_some(),
-        )
+        let mut names = Vec::new();
+        index.catalog.for_each(|entry| names.push(entry.name));
+        (names.join(" "), index.first_failure().is_some())
     };
     let path = root.path().join("a");
     fs::create_dir(&path).unwrap();

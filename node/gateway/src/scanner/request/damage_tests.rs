@@ -208,7 +208,7 @@ fn screen(files: &[(&str, &[u8])]) -> Outcome {
         at: Timestamp(1),
     };
     let mut outcome = Outcome::default();
-    for group in RecordCache::default().groups(&listing, &scanner, &|_| true) {
+    for group in RecordCache::default().groups(&listing, &scanner, &|_| true).unwrap() {
         let prepared = prepare(&group, &scanner, UploadLevel::Everything).unwrap();
         let submission = decode_record(prepared.record).unwrap();
         let files = submission.files.iter().enumerate();

@@ -217,9 +217,57 @@ fn finds_related_record_and_background_in_large_directory() {
     fixture.append("x110.jpg", "more");
     fixture.append("Thumbs.db", "unrelated");
     assert_eq!(fixture.deliver_all(), ["110.xml x110.jpg"]);
-    assert!(fixture.deliver_all().is_empty() && fixture.folder.watched.by_name().is_empty());
+    assert!(fixture.deliver_all().is_empty() && fixture.folder.watched.values().next().is_none());
     fixture.append("z.n42", "pass");
     assert_eq!(fixture.poll()[0].background.as_ref().unwrap().name, "background.n42");
-    let listing = &fixture.folder.index.listing;
-    assert!(listing.with_neighbours(&[&listing["z.n42"]]).len() < 200);
+    let catalog = &fixture.folder.index.catalog;
+    assert!(
+        catalog
+            .with_neighbours(&[&catalog.get("z.n42").unwrap()])
+            .values()
+            .count()
+            < 200
+    );
+}
+
+#[test]
+fn full_state_disk_is_reported_and_neither_loses_a_scan_nor_submits_an_old_one() {
+    let faults: [fn(&Folder); 2] = [
+        |folder| folder.index.catalog.store.fill_disk(),
+        |folder| folder.journal.fill_disk(),
+    ];
+    for fill_disk in faults {
+        let mut fixture = Fixture::new("", time::now() - DAY_MS);
+        (0..400).for_each(|nth| fixture.write(&format!("in/{nth}.png"), "old", nth));
+        fixture.write("first.png", "first", time::now());
+        assert_eq!(fixture.deliver_all(), ["first.png"]);
+        let listed_at = fixture.folder.listed_at;
+
+        fill_disk(&fixture.folder);
+        fixture.rename("in", &"archive".repeat(20));
+        fixture.write("second.png", "second", time::now());
+        let failure = fixture.folder.find_pending(&fixture.scanner).unwrap_err();
+        assert!(failure.what.contains("disk is full"), "{failure}");
+        assert_eq!(fixture.folder.listed_at, listed_at);
+        assert_eq!(fixture.deliver_all(), ["second.png"]);
+    }
+}
+
+#[test]
+fn compaction_forgets_only_deleted_files() {
+    let mut fixture = Fixture::new("", time::now() - DAY_MS);
+    fixture.write("in/old.png", "old", DAY_MS);
+    fixture.write("in/new.png", "new", time::now());
+    assert_eq!(fixture.deliver_all(), ["in/new.png"]);
+    let deleted = Vec::from_iter((1..100_100).map(u128::to_be_bytes));
+    fixture
+        .folder
+        .journal
+        .add_submitted(deleted.clone(), &fixture.registration)
+        .unwrap();
+    assert_eq!(fixture.deliver_all(), NO_SCANS);
+    fixture.rename("in", "archive");
+    fixture.restart();
+    assert!(!fixture.folder.journal.contains(&deleted[0]));
+    assert_eq!(fixture.deliver_all(), NO_SCANS);
 }
