@@ -416,11 +416,32 @@ pub struct ScheduleBenchArgs {
 #[derive(Debug, Clone, Args)]
 pub struct VisitsBenchArgs {
     /// Numbers of visits at which to measure: ascending multiples of --batch.
-    #[arg(long, value_name = "VISITS", value_delimiter = ',', default_values_t = [5_000, 50_000], value_parser = clap::value_parser!(u32).range(1..=900_000))]
+    #[arg(long, value_name = "VISITS", value_delimiter = ',', default_values_t = [5_000, 50_000], value_parser = clap::value_parser!(u32).range(1..=10_000_000))]
     pub(crate) at: Vec<u32>,
     /// Containers in each EDIFACT message.
     #[arg(long, default_value_t = 1_000, value_parser = clap::value_parser!(u32).range(1..=5_000))]
     pub(crate) batch: u32,
+    /// Advance the node's clock by a day for this many visits, such as 3000, so that data expires. Needs libfaketime.
+    #[arg(long, value_name = "VISITS", value_parser = clap::value_parser!(u32).range(1..=100_000))]
+    pub(crate) per_day: Option<u32>,
+    /// Days that each container stays in the port.
+    #[arg(long, value_name = "DAYS", requires = "per_day", default_value_t = 3, value_parser = clap::value_parser!(u32).range(0..=30))]
+    pub(crate) stay_days: u32,
+    /// Days to keep personal data and images after a container leaves.
+    #[arg(long, value_name = "DAYS", requires = "per_day", default_value_t = 30, value_parser = clap::value_parser!(u32).range(1..=36_500))]
+    pub(crate) keep_days: u32,
+    /// Scan a share of the containers, with the X-ray images in this directory.
+    #[arg(long, value_name = "DIR")]
+    pub(crate) images: Option<PathBuf>,
+    /// Percentage of the containers to scan.
+    #[arg(long, value_name = "PERCENT", requires = "images", default_value_t = 5, value_parser = clap::value_parser!(u32).range(1..=100))]
+    pub(crate) scan_percent: u32,
+    /// Measure the restore only at these values of --at; by default at all.
+    #[arg(long, value_name = "VISITS", value_delimiter = ',')]
+    pub(crate) restore_at: Vec<u32>,
+    /// Skip the restore.
+    #[arg(long, conflicts_with = "restore_at")]
+    pub(crate) no_restore: bool,
     /// Measure another portcullis binary, 0.4.0 or later.
     #[arg(long, value_name = "FILE")]
     pub(crate) program: Option<PathBuf>,

@@ -29,7 +29,13 @@ pub(super) fn resident_mb(pid: u32) -> Option<f64> {
     memory_mb(pid, "VmRSS:")
 }
 
-/// Returns the number of bytes a process has written to storage, excluding in-memory file systems.
+/// Returns the part of a process's resident memory that maps files, such as its code, in MB (10^6 bytes).
+pub(super) fn mapped_files_mb(pid: u32) -> Option<f64> {
+    memory_mb(pid, "RssFile:")
+}
+
+/// Returns the number of bytes that a process and its finished children have written to storage, excluding in-memory
+/// file systems.
 pub(super) fn written_bytes(pid: u32) -> Option<f64> {
     read_proc_field(pid, "io", "write_bytes:")
 }

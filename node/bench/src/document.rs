@@ -35,7 +35,8 @@ use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
-use self::manifests::{GOODS, traders};
+pub(super) use self::manifests::GOODS;
+use self::manifests::traders;
 use super::harness::Harness;
 use super::inspect::{LANE_CYCLE_S, LANE_HEADROOM, announce_all, wait_for_actor_placement};
 use super::system::{System, SystemKind};

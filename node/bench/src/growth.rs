@@ -1,27 +1,32 @@
 //! `bench visits`: measures how a node's resource use grows with its history.
 //!
-//! The node processes all visits without a restart. At each measurement point (`--at`), a crash-consistent copy of its
-//! data directory is taken. Recovery is measured on those copies afterwards, so that it does not count towards the cost
-//! of a visit.
+//! The node processes all visits without a restart. Around each measurement point (`--at`), crash-consistent copies of
+//! its data directory are taken. Recovery is measured on those copies afterwards, so that it does not count towards the
+//! cost of a visit.
 
+mod calendar;
+mod messages;
+mod metrics;
 pub(super) mod node;
 mod recovery;
+mod results;
 mod traffic;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
+use std::time::Instant;
 
 use anyhow::{Context, ensure};
 use portcullis_command::failure::Exit;
 use portcullis_command::global::{GlobalOptions, print_document};
-use portcullis_command::layout::{Column, Layout};
-use serde::Serialize;
 use serde_json::json;
 
+use self::calendar::Calendar;
+use self::metrics::Metrics;
 use self::node::NodeRunner;
-use self::recovery::Recovery;
+use self::results::{Row, table};
 use self::traffic::Traffic;
 use super::cpu;
 use super::harness::Harness;
@@ -30,20 +35,9 @@ use crate::args::VisitsBenchArgs;
 
 /// Maximum number of visits averaged on each side of a measurement point.
 const MAX_HALF_WINDOW: u32 = 10_000;
-
-#[derive(Debug, Default, Serialize)]
-struct Row {
-    visits: u32,
-    /// The visits over which the costs are averaged.
-    window: Range<u32>,
-    cpu_ms_per_visit: f64,
-    written_kb_per_visit: f64,
-    resident_mb: f64,
-    /// By subdirectory of the data directory.
-    disk_mb: BTreeMap<String, f64>,
-    #[serde(flatten)]
-    recovery: Recovery,
-}
+/// Where in a window the node crashes, in percent. A restart replays the log since the last snapshot, so the gaps are
+/// uneven: equal gaps could match the interval of snapshots.
+const CRASH_PERCENTAGES: [u32; 5] = [5, 30, 50, 65, 100];
 
 pub(super) async fn run(global: &GlobalOptions, args: &VisitsBenchArgs) -> anyhow::Result<ExitCode> {
     ensure!(
@@ -55,24 +49,26 @@ pub(super) async fn run(global: &GlobalOptions, args: &VisitsBenchArgs) -> anyho
         "--at: expected ascending multiples of --batch, which is {}",
         args.batch
     );
+    ensure!(
+        args.restore_at.iter().all(|visits| args.at.contains(visits)),
+        "--restore-at: expected values of --at"
+    );
     let measured = Harness::run(args.dir.as_deref(), async |harness| {
         Ok((measure(harness, args).await?, harness.machine.clone()))
     });
     let Some((rows, machine)) = measured.await? else {
         return Ok(Exit::Interrupted.into());
     };
-    let ratio =
-        |metric: fn(&Row) -> f64| Some(metric(rows.last()?) / metric(rows.first()?)).filter(|ratio| ratio.is_finite());
-    let (cpu, written) = (ratio(|row| row.cpu_ms_per_visit), ratio(|row| row.written_kb_per_visit));
+    let ratios = results::ratios(&rows);
     let format_ratio = |ratio: Option<f64>| {
         ratio.map_or("not measurable here".to_owned(), |ratio| {
             format!("{ratio:.2} times, last size against first")
         })
     };
-    let mut summary = vec![
-        ("CPU per visit", format_ratio(cpu)),
-        ("writes per visit", format_ratio(written)),
-    ];
+    let mut summary = Vec::from(ratios.map(|(_, title, ratio)| (title, format_ratio(ratio))));
+    if rows.iter().all(|row| row.memory_items.is_empty()) {
+        summary.push(("memory by part", "not reported by this binary".to_owned()));
+    }
     summary.extend(
         args.program
             .iter()
@@ -80,9 +76,13 @@ pub(super) async fn run(global: &GlobalOptions, args: &VisitsBenchArgs) -> anyho
     );
     summary.extend(machine.summary_lines());
     let program = args.program.as_deref().map(Path::to_string_lossy);
+    let mut document = json!({ "results": &rows, "program": program, "machine": &machine });
+    for (key, _, ratio) in ratios {
+        document[key] = json!(ratio);
+    }
     print_document(
         global,
-        || json!({ "results": &rows, "cpu_ratio": cpu, "written_ratio": written, "program": program, "machine": &machine }),
+        || document,
         |layout| format!("{}\n\n{}", table(layout, &rows), layout.key_values(&summary)),
     )?;
     Ok(Exit::Ok.into())
@@ -95,27 +95,52 @@ fn averaging_window(visits: u32, batch: u32) -> Range<u32> {
     visits - half_width..visits + half_width
 }
 
+/// Returns the numbers of visits after which the data is copied, in whole batches. They include the window's centre.
+fn crash_points(window: &Range<u32>, batch: u32) -> BTreeSet<u32> {
+    let batches = (window.end - window.start) / batch;
+    BTreeSet::from(CRASH_PERCENTAGES.map(|percent| window.start + (batches * percent).div_ceil(100) * batch))
+}
+
+/// Returns the directory for the copy after `visits` visits. Rows share no copies, even if their windows overlap.
+fn copy_dir(harness: &Harness, row: &Row, visits: u32) -> PathBuf {
+    harness.dir().join(match visits == row.visits {
+        true => format!("at-{visits}"),
+        false => format!("at-{}-crash-{visits}", row.visits),
+    })
+}
+
 async fn measure(harness: &mut Harness, args: &VisitsBenchArgs) -> anyhow::Result<Vec<Row>> {
-    let mut rows = Vec::from_iter(args.at.iter().map(|&visits| Row {
-        visits,
-        window: averaging_window(visits, args.batch),
-        ..Row::default()
+    let mut rows = Vec::from_iter(args.at.iter().map(|&visits| {
+        Row {
+            visits,
+            days: args
+                .per_day
+                .map(|per_day| f64::from(visits) / f64::from(per_day) + f64::from(args.stay_days)),
+            window: averaging_window(visits, args.batch),
+            ..Row::default()
+        }
     }));
     let total = rows.last().context("--at: expected a number of visits")?.window.end;
     harness.start_progress(u64::from(total / args.batch) + rows.len() as u64);
-    let (node, dir) = (NodeRunner::new(args.program.as_deref())?, harness.dir().to_owned());
-    let (live_dir, copy_dir) = (dir.join("live"), |visits: u32| dir.join(format!("at-{visits}")));
+    let mut node = NodeRunner::new(args.program.as_deref())?;
+    if let Some(per_day) = args.per_day {
+        node.calendar = Some(Calendar::new(per_day, harness.dir())?);
+    }
+    let live_dir = harness.dir().join("live");
     let pid = node.start(harness, &live_dir, true).await?;
-    let mut traffic = Traffic::prepare(&node.address).await?;
+    let mut traffic = Traffic::prepare(&node, args).await?;
+    while traffic.vacancies() > 0 {
+        harness.report_progress(&format!("filling the port: {} containers to go", traffic.vacancies()));
+        traffic.run_batch(traffic.vacancies().min(args.batch)).await?;
+    }
     let usage = || {
         cpu::process_time(pid)
             .zip(cpu::written_bytes(pid))
             .context("reading the node's CPU time and disk writes from /proc")
     };
-    let mut before = usage()?;
-    harness.set_message("visits");
+    let (started, mut before, mut snapshot_before) = (Instant::now(), usage()?, newest_snapshot(&live_dir));
     for visits_before_batch in (0..total).step_by(args.batch as usize) {
-        traffic.run_visits(args.batch).await?;
+        traffic.run_batch(args.batch).await?;
         let visits_after_batch = visits_before_batch + args.batch;
         // At the edges of a window, wait for background work to finish, so that its cost counts towards the visits that
         // caused it.
@@ -125,26 +150,95 @@ async fn measure(harness: &mut Harness, args: &VisitsBenchArgs) -> anyhow::Resul
         {
             harness.wait_until_idle().await;
         }
-        let after = usage()?;
+        let (after, snapshot) = (usage()?, newest_snapshot(&live_dir));
+        let resident_mb = cpu::resident_mb(pid).context("the node has exited")?;
+        let mut is_scraped = false;
         for row in rows.iter_mut().filter(|row| row.window.contains(&visits_before_batch)) {
             let visits = row.window.len() as f64;
             row.cpu_ms_per_visit += after.0.saturating_sub(before.0).as_secs_f64() * 1e3 / visits;
             row.written_kb_per_visit += (after.1 - before.1) / 1e3 / visits;
+            row.resident_mean_mb += resident_mb * f64::from(args.batch) / visits;
+            row.snapshots_in_window += u32::from(snapshot != snapshot_before);
+            if row.visits == visits_after_batch {
+                let mapped_files_mb = record_memory(row, pid).context("the node has exited")?;
+                record_metrics(row, &Metrics::scrape(&node.address).await?, mapped_files_mb);
+                is_scraped = true;
+            }
+            if crash_points(&row.window, args.batch).contains(&visits_after_batch) {
+                let copy = copy_dir(harness, row, visits_after_batch);
+                node::copy_data(harness, &live_dir, &copy).await?;
+            }
         }
-        before = after;
-        if let Some(row) = rows.iter_mut().find(|row| row.visits == visits_after_batch) {
-            row.resident_mb = cpu::resident_mb(pid).context("the node has exited")?;
-            node::copy_data(harness, &live_dir, &copy_dir(visits_after_batch)).await?;
-            row.disk_mb = subdirectory_sizes_mb(&copy_dir(visits_after_batch).join(node::DATA_DIR))?;
-        }
+        harness.report_progress(&format!(
+            "{visits_after_batch} of {total} visits in {} s; node: {} s of CPU, {resident_mb:.0} MB",
+            started.elapsed().as_secs(),
+            after.0.as_secs()
+        ));
+        // A scrape makes the node measure its ledger, which is no cost of a visit.
+        (before, snapshot_before) = (if is_scraped { usage()? } else { after }, snapshot);
         harness.advance_progress();
     }
-    harness.set_message("restart, backup and restore");
     for row in &mut rows {
-        row.recovery = recovery::measure(harness, &node, &mut traffic, &copy_dir(row.visits), row.visits).await?;
+        measure_copies(harness, &node, &mut traffic, args, row).await?;
         harness.advance_progress();
     }
     Ok(rows)
+}
+
+/// Records the node's resident memory, and returns the part of it that maps files. Returns `None` if it has exited.
+fn record_memory(row: &mut Row, pid: u32) -> Option<f64> {
+    (row.resident_mb, row.resident_peak_mb) = (cpu::resident_mb(pid)?, cpu::peak_resident_mb(pid)?);
+    cpu::mapped_files_mb(pid)
+}
+
+/// Records what the node holds at a measurement point.
+fn record_metrics(row: &mut Row, metrics: &Metrics, mapped_files_mb: f64) {
+    row.open_visits = metrics
+        .by_label("portcullis_inspections")
+        .values()
+        .fold(0.0, |sum, count| sum + count);
+    row.events = metrics.by_label("portcullis_events_total");
+    row.memory_items = metrics.by_label("portcullis_memory_items");
+    let parts = metrics.by_label("portcullis_memory_part_bytes").into_iter();
+    row.memory_mb = parts.map(|(part, bytes)| (part, bytes / 1e6)).collect();
+    row.memory_mb.insert("mapped_files".to_owned(), mapped_files_mb);
+    let remainder_mb = row.resident_mb - row.memory_mb.values().sum::<f64>();
+    *row.memory_mb.entry("other".to_owned()).or_default() += remainder_mb;
+}
+
+/// Measures a restart on each of a row's copies, and backups and a restore on the copy from its measurement point.
+async fn measure_copies(
+    harness: &mut Harness,
+    node: &NodeRunner,
+    traffic: &mut Traffic<'_>,
+    args: &VisitsBenchArgs,
+    row: &mut Row,
+) -> anyhow::Result<()> {
+    row.disk_mb = subdirectory_sizes_mb(&copy_dir(harness, row, row.visits).join(node::DATA_DIR))?;
+    for visits in crash_points(&row.window, args.batch) {
+        let dir = copy_dir(harness, row, visits);
+        harness.report_progress(&format!("restart at {visits} visits"));
+        recovery::restart(harness, node, traffic, &dir, visits, &mut row.recovery).await?;
+        if visits != row.visits {
+            harness.systems[0].stop().await;
+            std::fs::remove_dir_all(&dir).with_context(|| format!("removing {}", dir.display()))?;
+            continue;
+        }
+        harness.report_progress(&format!("backups at {visits} visits"));
+        recovery::back_up(harness, node, traffic, &dir, &mut row.recovery).await?;
+        if !args.no_restore && (args.restore_at.is_empty() || args.restore_at.contains(&visits)) {
+            harness.report_progress(&format!("restore at {visits} visits"));
+            recovery::restore(harness, node, traffic, &dir, &mut row.recovery).await?;
+        }
+    }
+    Ok(())
+}
+
+/// Returns the newest snapshot file of the node in `dir`. Their names sort by Raft index.
+fn newest_snapshot(dir: &Path) -> Option<PathBuf> {
+    let entries = std::fs::read_dir(dir.join(node::DATA_DIR).join("snap")).ok()?;
+    let files = entries.flatten().map(|entry| entry.path());
+    files.filter(|file| file.extension() == Some("snap".as_ref())).max()
 }
 
 fn subdirectory_sizes_mb(data: &Path) -> anyhow::Result<BTreeMap<String, f64>> {
@@ -161,45 +255,18 @@ fn subdirectory_sizes_mb(data: &Path) -> anyhow::Result<BTreeMap<String, f64>> {
     Ok(stores)
 }
 
-/// Renders the results with one column per measurement point.
-fn table(layout: Layout, rows: &[Row]) -> String {
-    let mut lines = Vec::new();
-    let mut add = |title: &str, decimals: usize, metric: &dyn Fn(&Row) -> f64| {
-        let values = rows.iter().map(|row| format!("{:.decimals$}", metric(row)));
-        lines.push(Vec::from_iter([title.to_owned()].into_iter().chain(values)));
-    };
-    add("CPU per visit, ms", 2, &|row| row.cpu_ms_per_visit);
-    add("disk writes per visit, kB", 1, &|row| row.written_kb_per_visit);
-    add("resident memory, MB", 0, &|row| row.resident_mb);
-    for store in rows.last().into_iter().flat_map(|row| row.disk_mb.keys()) {
-        add(&format!("disk: {store}, MB"), 1, &|row| {
-            row.disk_mb.get(store).copied().unwrap_or(0.0)
-        });
-    }
-    add("restart after a crash, s", 1, &|row| row.recovery.restart_s);
-    add("full backup, s", 1, &|row| row.recovery.full_backup_s);
-    add("full backup, MB", 1, &|row| row.recovery.full_backup_mb);
-    add("incremental backup, mean s", 1, &|row| row.recovery.incremental_mean_s);
-    add("incremental backup, mean MB", 2, &|row| {
-        row.recovery.incremental_mean_mb
-    });
-    add("incremental backup, largest MB", 2, &|row| {
-        row.recovery.incremental_max_mb
-    });
-    add("incremental backup, MB written by the node", 1, &|row| {
-        row.recovery.incremental_node_written_mb
-    });
-    add("restore until serving, s", 1, &|row| row.recovery.restore_serving_s);
-    add("restore until indexed, s", 1, &|row| row.recovery.restore_indexed_s);
-    let titles = Vec::from_iter(rows.iter().map(|row| row.visits.to_string()));
-    let mut columns = vec![Column::key("VISITS")];
-    columns.extend(titles.iter().map(|title| Column::key(title).numeric()));
-    layout.table(&columns, lines)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn crashes_are_spread_over_the_window_and_include_its_centre() {
+        assert_eq!(
+            crash_points(&(10_000..30_000), 1_000),
+            [11_000, 16_000, 20_000, 23_000, 30_000].into()
+        );
+        assert_eq!(crash_points(&(0..200), 100), [100, 200].into());
+    }
 
     #[test]
     fn window_is_centred_on_the_measurement_point() {

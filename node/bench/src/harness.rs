@@ -187,6 +187,14 @@ impl Harness {
         }
     }
 
+    /// Sets the message of the progress bar. Without a bar, prints it as a line on standard error.
+    pub(super) fn report_progress(&self, message: &str) {
+        match self.progress_bar {
+            Some(_) => self.set_message(message),
+            None => eprintln!("{message}"),
+        }
+    }
+
     /// Advances the progress bar by one step.
     pub(super) fn advance_progress(&self) {
         if let Some(bar) = &self.progress_bar {

@@ -22,6 +22,7 @@ mod grpc;
 mod handover;
 mod harness;
 mod history;
+mod images;
 mod inspect;
 mod instructions;
 mod kill_with_parent;

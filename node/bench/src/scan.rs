@@ -15,12 +15,10 @@ use portcullis_command::failure::{Exit, Failure};
 use portcullis_command::global::{GlobalOptions, print_document};
 use portcullis_command::time;
 use portcullis_config::PortClock;
-use portcullis_domain::scan::FileKind;
 use portcullis_gateway::scanner::watch;
 use portcullis_local::cluster::{Cluster, ClusterSpec};
 use portcullis_local::simulated_port::{Nodes, TERMINAL, demo_context};
 use portcullis_proto::v1 as pb;
-use portcullis_scans::record::kind_from_extension;
 use portcullis_scans::scan_file::Scan;
 use portcullis_simulator::SensorSet;
 use serde::Serialize;
@@ -29,6 +27,7 @@ use tokio::time::{Instant, sleep};
 
 use super::document::activate_selective_policy;
 use super::harness::Harness;
+use super::images::list_images;
 use super::inspect::wait_for_actor_placement;
 use super::restart::dir_size;
 use super::system::{System, SystemKind};
@@ -72,16 +71,7 @@ pub(super) async fn run(global: &GlobalOptions, args: &ScanBenchArgs) -> anyhow:
     );
     let cluster_args = &args.bed;
     ensure!(!cluster_args.tls, "bench scan does not support --tls");
-    let entries =
-        std::fs::read_dir(&args.images).with_context(|| format!("--images: listing {}", args.images.display()))?;
-    let mut images = Vec::from_iter(entries.flatten().map(|entry| entry.path()));
-    images.retain(|path| kind_from_extension(&path.to_string_lossy()) == FileKind::Image);
-    images.sort();
-    ensure!(
-        !images.is_empty(),
-        "--images: {} has no X-ray image",
-        args.images.display()
-    );
+    let images = list_images(&args.images)?;
     if args.archive.is_some() {
         return Box::pin(archive::run(global, args, &images)).await;
     }

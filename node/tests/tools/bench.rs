@@ -563,6 +563,32 @@ async fn visits_are_measured_with_restart_backups_and_restore() {
 
 #[tokio::test]
 #[ignore = "slow: demo"]
+async fn visits_follow_a_calendar_with_open_visits_and_scans() {
+    let mut library_dirs = std::fs::read_dir("/usr/lib").unwrap().flatten();
+    if !library_dirs.any(|dir| dir.path().join("faketime").is_dir()) {
+        return Missing::Program("faketime").skip("libfaketime is not installed");
+    }
+    let images = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/samples");
+    let line = "visits --at 20 --batch 10 --per-day 10 --stay-days 2 --scan-percent 4 --no-restore --images";
+    // The benchmark fails unless the node's clock follows, and every container leaves with a release.
+    let report = bench(&Vec::from_iter(line.split(' ').chain([images]))).await;
+    let row = &report["results"][0];
+    assert_eq!(
+        [&row["days"], &row["open_visits"], &row["events"]["scan_recorded"]],
+        [4.0, 20.0, 2.0],
+        "{report}"
+    );
+    assert_eq!(row["restarts_s"].as_array().unwrap().len(), 2, "{report}");
+    assert!(row["restore_serving_s"].is_null(), "{report}");
+    assert!(row["memory_mb"].as_object().unwrap().len() > 2, "{report}");
+    assert!(!row["memory_items"].as_object().unwrap().is_empty(), "{report}");
+    for key in ["memory_ratio", "restart_ratio", "incremental_time_ratio"] {
+        assert_eq!(report[key], 1.0, "{key}: {report}");
+    }
+}
+
+#[tokio::test]
+#[ignore = "slow: demo"]
 async fn scheduler_misses_at_most_half_as_many_deadlines_as_round_robin_when_a_lane_fails() {
     // The simulation takes a minute of CPU time.
     take_all_cluster_slots();
@@ -579,6 +605,7 @@ async fn options_without_effect_are_rejected() {
     let address = listener.local_addr().unwrap().to_string();
     for (line, expected) in [
         ("bench inspect --tls", "--tls"),
+        ("bench visits --restore-at 7", "--restore-at"),
         ("bench month --endpoint ADDRESS", "--endpoint"),
         ("bench ceiling --endpoint ADDRESS", "--endpoint"),
         ("bench commit --endpoint ADDRESS --tls", "--tls"),

@@ -3,7 +3,7 @@
 use super::company_name;
 
 /// Descriptions and commodity codes.
-pub(super) const GOODS: [(&str, &str); 4] = [
+pub(crate) const GOODS: [(&str, &str); 4] = [
     ("coffee", "090111"),
     ("toys", "950300"),
     ("ceramic tiles", "690721"),

@@ -10,6 +10,7 @@ use portcullis_local::process::Server;
 use tokio::process::Command;
 use tokio::time::{sleep, timeout};
 
+use super::calendar::Calendar;
 use crate::harness::Harness;
 use crate::restart::wait_for_status;
 use crate::system::{System, SystemKind};
@@ -23,6 +24,8 @@ const PAUSE_DELAY: Duration = Duration::from_millis(200);
 pub(crate) struct NodeRunner {
     pub(crate) binary: PathBuf,
     pub(crate) address: String,
+    /// Without a calendar, the binary runs in real time.
+    pub(super) calendar: Option<Calendar>,
 }
 
 impl NodeRunner {
@@ -34,7 +37,22 @@ impl NodeRunner {
             None => std::env::current_exe().context("locating the portcullis binary")?,
         };
         let address = allocate_addresses(1, 0)?[&1].to_string();
-        Ok(Self { binary, address })
+        Ok(Self {
+            binary,
+            address,
+            calendar: None,
+        })
+    }
+
+    /// Returns the program and the leading arguments that run the binary.
+    fn launcher(&self) -> (PathBuf, Vec<OsString>) {
+        match &self.calendar {
+            Some(calendar) => (
+                "env".into(),
+                [calendar.env_arguments(), vec![self.binary.clone().into()]].concat(),
+            ),
+            None => (self.binary.clone(), Vec::new()),
+        }
     }
 
     /// Starts a node in `dir`, waits until it becomes leader, and returns its process ID.
@@ -47,9 +65,10 @@ impl NodeRunner {
         std::fs::create_dir_all(dir)
             .and_then(|()| std::fs::write(&config, text))
             .with_context(|| format!("writing {}", config.display()))?;
-        let mut arguments = Vec::from(["node", "run", "--stop-with-stdin", "--config"].map(OsString::from));
+        let (program, mut arguments) = self.launcher();
+        arguments.extend(["node", "run", "--stop-with-stdin", "--config"].map(OsString::from));
         arguments.push(config.into());
-        let mut server = Server::new(1, address.clone(), dir.join("log.txt"), self.binary.clone(), arguments);
+        let mut server = Server::new(1, address.clone(), dir.join("log.txt"), program, arguments);
         server.start()?;
         let pid = server.pid().context("the node has exited")?;
         harness.systems = vec![System::from_servers(SystemKind::Portcullis, [(1, server)].into())];
@@ -71,8 +90,10 @@ impl NodeRunner {
 
     /// Runs a `portcullis` command in `dir`, and returns its JSON output.
     pub(crate) async fn run_command(&self, dir: &Path, arguments: &[&str]) -> anyhow::Result<serde_json::Value> {
-        let mut command = Command::new(&self.binary);
+        let (program, leading_arguments) = self.launcher();
+        let mut command = Command::new(program);
         command
+            .args(leading_arguments)
             .args(arguments)
             .args(["-o", "json"])
             .current_dir(dir)
@@ -105,7 +126,9 @@ pub(super) async fn copy_data(harness: &mut Harness, from: &Path, to: &Path) -> 
 
 fn copy_tree(from: &Path, to: &Path) -> std::io::Result<()> {
     if !from.is_dir() {
-        return std::fs::copy(from, to).map(drop);
+        std::fs::copy(from, to)?;
+        // Otherwise the first syncs of the restarted node would pay for the copy.
+        return std::fs::File::open(to)?.sync_all();
     }
     std::fs::create_dir_all(to)?;
     std::fs::read_dir(from)?.try_for_each(|entry| {

@@ -1,45 +1,57 @@
-//! Generates complete visits as EDIFACT messages: a manifest with two parties, the discharge, and a gate-out with
-//! haulier, driver and plate.
+//! Sends a port's traffic to the node: documents, scans and an officer's decisions.
 
+use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context, anyhow, ensure};
 use portcullis_client::channel;
 use portcullis_command::client::Cluster;
+use portcullis_command::failure::Failure;
+use portcullis_command::time;
 use portcullis_config::{selective_policy, shipped_models};
-use portcullis_domain::id::Digest;
 use portcullis_domain::policy::Policy;
 use portcullis_domain::selection::SelectionPolicy;
 use portcullis_local::simulated_port::{Nodes, demo_context};
 use portcullis_proto::v1 as pb;
 use tokio::time::{Instant, sleep};
 
-use super::node::STEP_TIMEOUT;
+use super::messages::{self, Message, container};
+use super::node::{NodeRunner, STEP_TIMEOUT};
+use crate::args::VisitsBenchArgs;
 use crate::body::IdNamespace;
-use crate::document::{company_name, import_watchlist};
+use crate::document::import_watchlist;
+use crate::images::list_images;
 use crate::search::search;
+use crate::system::node_status;
 
 const WATCH_LIST_ENTRIES: u32 = 2_000;
-/// Number of distinct consignees, and also of consignors.
-const TRADERS: u32 = 20_000;
-const DRIVERS: u32 = 5_000;
-const HAULIERS: u32 = 200;
+const TERMINAL: &str = "T1";
+const SCANNER: &str = "bench";
 /// Timeout for an RPC, and for the node to select the controls for all containers of a batch.
 const CALL_TIMEOUT: Duration = Duration::from_secs(300);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-pub(super) struct Traffic {
-    address: String,
+pub(super) struct Traffic<'a> {
+    node: &'a NodeRunner,
     client: Cluster,
     namespace: IdNamespace,
-    visits: u32,
+    /// Empty if no container is scanned.
+    images: Vec<PathBuf>,
+    scan_percent: u32,
+    /// Containers in the port between two batches.
+    staying: u32,
+    /// Containers that have arrived.
+    arrivals: u32,
+    /// The node's clock minus real time.
+    clock_offset_ms: u64,
 }
 
-impl Traffic {
+impl<'a> Traffic<'a> {
     /// Imports a watch list, and activates a policy that releases containers based on their documents alone, without a
     /// scan.
-    pub(super) async fn prepare(address: &str) -> anyhow::Result<Self> {
-        let addresses = [address.to_owned()];
+    pub(super) async fn prepare(node: &'a NodeRunner, args: &VisitsBenchArgs) -> anyhow::Result<Self> {
+        let images = args.images.as_deref().map(list_images).transpose()?.unwrap_or_default();
+        let addresses = [node.address.clone()];
         let nodes = Nodes::new(&addresses);
         for model in shipped_models() {
             nodes.add_model(model).await.context("adding a model")?;
@@ -55,78 +67,159 @@ impl Traffic {
             .context("activating the policy")?;
         let client = Cluster::new(&addresses, CALL_TIMEOUT).map_err(|failure| anyhow!("{failure}"))?;
         import_watchlist(&client, &addresses, WATCH_LIST_ENTRIES).await?;
+        if args.per_day.is_some() {
+            set_retention(&client, args.keep_days)
+                .await
+                .map_err(failed("setting the retention"))?;
+        }
+        if !images.is_empty() {
+            let request = pb::DefineScannerRequest {
+                context: Some(demo_context("scanner")),
+                definition: Some(pb::ScannerDefinition {
+                    name: SCANNER.to_owned(),
+                    terminal: TERMINAL.to_owned(),
+                    ..Default::default()
+                }),
+            };
+            client.call(&request).await.map_err(failed("defining a scanner"))?;
+        }
         Ok(Self {
-            address: address.to_owned(),
+            node,
             client,
             namespace: IdNamespace::random(),
-            visits: 0,
+            images,
+            scan_percent: args.scan_percent,
+            staying: args.per_day.unwrap_or(0) * args.stay_days,
+            arrivals: 0,
+            clock_offset_ms: 0,
         })
     }
 
-    /// Returns the number of completed visits.
-    pub(super) fn visits(&self) -> u32 {
-        self.visits
+    /// Returns the number of containers that must still arrive before the first one leaves.
+    pub(super) fn vacancies(&self) -> u32 {
+        self.staying.saturating_sub(self.arrivals)
     }
 
-    /// Runs `count` complete visits and waits until they are indexed for search.
-    pub(super) async fn run_visits(&mut self, count: u32) -> anyhow::Result<()> {
-        let vessel = format!("TDT+20+V{}+1++EXL:172:20+++9000015:146::EXAMPLE STAR'", self.visits);
-        let (mut manifest, mut consignments, mut discharge, mut gate_out) =
-            (vessel.clone(), String::new(), vessel, String::new());
-        for visit in self.visits..self.visits + count {
-            let container = self.container(visit);
-            let equipment = format!("EQD+CN+{container}+45G1:102:5++3+5'");
-            let truck = pseudo_random(visit, 0) % DRIVERS;
-            let [consignee, consignor, haulier, driver] = [
-                (1, pseudo_random(visit, 1) % TRADERS),
-                (2, pseudo_random(visit, 2) % TRADERS),
-                (3, truck % HAULIERS),
-                (4, truck),
-            ]
-            .map(|(role, number)| company_name(role * TRADERS + number));
-            manifest += &format!("{equipment}SEL+S{visit}+CA'");
-            consignments += &format!(
-                "CNI+{}+BL{visit}'RFF+BM:BL{visit}'LOC+9+BRSSZ:139:6'LOC+11+NLRTM:139:6'NAD+CN+++{consignee}'\
-                 NAD+CZ+++{consignor}'GID+1+20:PX'FTX+AAA+++Ceramic tiles'MEA+AAE+G+KGM:12000'SGP+{container}+20'CST++690721'",
-                visit - self.visits + 1
-            );
-            discharge += &format!("{equipment}MEA+AAE+VGM+KGM:15900'SEL+S{visit}+CA'");
-            gate_out += &format!("{equipment}TDT+1++3+31+:::{haulier}+++AB-{truck}-CD'NAD+DR+++{driver}'");
+    /// Returns traffic and clock to the time after `visits` visits, to continue on a copy of the data. The node must be
+    /// stopped.
+    pub(super) fn rewind(&mut self, visits: u32) -> anyhow::Result<()> {
+        self.set_arrivals(visits + self.staying)
+    }
+
+    fn set_arrivals(&mut self, arrivals: u32) -> anyhow::Result<()> {
+        self.arrivals = arrivals;
+        if let Some(calendar) = &self.node.calendar {
+            self.clock_offset_ms = calendar.set(arrivals)?;
         }
-        self.send("LINE", "CUSCAR", 85, &(manifest + &consignments)).await?;
-        self.send("T1", "COARRI", 98, &discharge).await?;
-        let counts = self.send("T1", "CODECO", 36, &gate_out).await?;
-        ensure!(
-            counts.departed == count,
-            "only {} of {count} containers were released and left, after {} visits",
-            counts.departed,
-            self.visits
-        );
-        self.visits += count;
-        self.ensure_indexed(self.visits - 1).await
+        Ok(())
     }
 
-    /// Returns the container number of a visit. Numbers are unique for a million visits and unordered, like real ones.
-    fn container(&self, visit: u32) -> String {
-        String::from_utf8_lossy(&self.namespace.container(u64::from(visit) * 618_041 % 1_000_000)).into_owned()
+    fn now_ms(&self) -> u64 {
+        time::now() + self.clock_offset_ms
     }
 
-    async fn send(&self, sender: &str, kind: &str, code: u8, body: &str) -> anyhow::Result<pb::DocumentCounts> {
-        let (id, segments) = (format!("{kind}{}", self.visits), body.matches('\'').count() + 3);
-        let content = format!(
-            "UNB+UNOY:3+{sender}+CUSTOMS+260301:1200+{id}'UNH+1+{kind}:D:95B:UN'BGM+{code}+{id}+9'{body}UNT+{segments}+1'UNZ+1+{id}'"
-        );
+    /// Lets `count` containers arrive, and those leave whose stay is over. Then advances the clock, and waits until the
+    /// batch is indexed for search.
+    pub(super) async fn run_batch(&mut self, count: u32) -> anyhow::Result<()> {
+        let arriving = self.arrivals..self.arrivals + count;
+        let leaving = arriving.start.saturating_sub(self.staying)..arriving.end.saturating_sub(self.staying);
+        for message in messages::arrival(self.namespace, arriving.clone()) {
+            self.send(&message).await?;
+        }
+        let scanned = arriving
+            .clone()
+            .filter(|visit| visit * self.scan_percent % 100 < self.scan_percent);
+        for visit in scanned.filter(|_| !self.images.is_empty()) {
+            self.scan(visit).await?;
+        }
+        self.release_stopped().await?;
+        if !leaving.is_empty() {
+            let counts = self.send(&messages::gate_out(self.namespace, leaving.clone())).await?;
+            ensure!(
+                counts.departed as usize == leaving.len(),
+                "not all of the visits {leaving:?} were released and left: {counts:?}"
+            );
+        }
+        self.set_arrivals(arriving.end)?;
+        self.ensure_indexed().await?;
+        self.wait_for_clock().await
+    }
+
+    async fn wait_for_clock(&self) -> anyhow::Result<()> {
+        let (now_ms, deadline) = (self.now_ms(), Instant::now() + CALL_TIMEOUT);
+        while node_status(&self.node.address)
+            .await
+            .is_none_or(|status| status.port_time_ms < now_ms)
+        {
+            ensure!(
+                Instant::now() < deadline,
+                "the node's clock does not advance: --per-day needs a dynamically linked binary"
+            );
+            sleep(POLL_INTERVAL).await;
+        }
+        Ok(())
+    }
+
+    /// Submits a scan as a gateway would.
+    async fn scan(&self, visit: u32) -> anyhow::Result<()> {
+        let image = &self.images[(visit * self.scan_percent / 100) as usize % self.images.len()];
+        let mut content = std::fs::read(image).with_context(|| format!("reading {}", image.display()))?;
+        // The node stores equal files once. Decoders ignore bytes after the image.
+        content.extend(visit.to_be_bytes());
+        let request = pb::SubmitScanRequest {
+            context: Some(demo_context(&format!("scan-{visit}"))),
+            record: Some(pb::ScanRecord {
+                scanner: SCANNER.to_owned(),
+                record_id: visit.to_string(),
+                captured_at_ms: self.now_ms(),
+                containers: vec![container(self.namespace, visit)],
+                files: vec![pb::ScanFile {
+                    name: image.file_name().unwrap_or_default().to_string_lossy().into_owned(),
+                    kind: pb::scan_file::Kind::Image.into(),
+                    content: content.into(),
+                    ..Default::default()
+                }],
+                ..Default::default()
+            }),
+            ..Default::default()
+        };
+        self.client.call(&request).await.map_err(failed("submitting a scan"))?;
+        Ok(())
+    }
+
+    /// Releases, as an officer, every container that its documents or its scan have stopped.
+    async fn release_stopped(&self) -> anyhow::Result<()> {
+        self.wait_until_selected().await?;
+        while let Some(case) = self.first_at(&[pb::Stage::UnderReview, pb::Stage::Held]).await? {
+            let request = pb::AdjudicateRequest {
+                context: Some(demo_context(&format!("release-{}", rand::random::<u64>()))),
+                inspection: case.number,
+                ruling: pb::Ruling::Release.into(),
+                reason: "benchmark".to_owned(),
+                ..Default::default()
+            };
+            self.client
+                .call(&request)
+                .await
+                .map_err(failed("releasing a container"))?;
+        }
+        Ok(())
+    }
+
+    async fn send(&self, message: &Message) -> anyhow::Result<pb::DocumentCounts> {
+        let kind = message.kind;
+        let id = format!("{kind}{}", self.arrivals);
         let request = pb::SubmitDocumentRequest {
             context: Some(demo_context(&id)),
-            terminal: "T1".to_owned(),
-            content: content.into(),
+            terminal: TERMINAL.to_owned(),
+            content: message.to_interchange(&id, self.now_ms()).into(),
             ..Default::default()
         };
         let response = self
             .client
             .call(&request)
             .await
-            .map_err(|failure| anyhow!("sending a {kind}: {}", failure.what))?;
+            .map_err(failed(&format!("sending a {kind}")))?;
         let counts = response.counts.unwrap_or_default();
         ensure!(
             counts.refused + counts.skipped == 0,
@@ -136,24 +229,30 @@ impl Traffic {
         Ok(counts)
     }
 
-    /// Waits until a linearizable read finds no container awaiting selection.
-    pub(super) async fn wait_until_selected(&self) -> anyhow::Result<()> {
+    /// Returns an inspection at one of `stages`, from a linearizable read.
+    async fn first_at(&self, stages: &[pb::Stage]) -> anyhow::Result<Option<pb::Inspection>> {
         let request = pb::ListInspectionsRequest {
-            stages: vec![pb::Stage::Announced.into(), pb::Stage::Profiled.into()],
+            stages: stages.iter().map(|&stage| stage.into()).collect(),
             consistency: pb::Consistency::Lease.into(),
             page_size: 1,
             ..Default::default()
         };
+        let mut page = self
+            .client
+            .call(&request)
+            .await
+            .map_err(failed("listing inspections"))?;
+        Ok(page.inspections.pop())
+    }
+
+    /// Waits until a linearizable read finds no container awaiting selection.
+    pub(super) async fn wait_until_selected(&self) -> anyhow::Result<()> {
         let deadline = Instant::now() + CALL_TIMEOUT;
-        loop {
-            let page = self
-                .client
-                .call(&request)
-                .await
-                .map_err(|failure| anyhow!("listing inspections: {}", failure.what))?;
-            if page.inspections.is_empty() {
-                return Ok(());
-            }
+        while self
+            .first_at(&[pb::Stage::Announced, pb::Stage::Profiled])
+            .await?
+            .is_some()
+        {
             ensure!(
                 Instant::now() < deadline,
                 "containers are not selected after {} s",
@@ -161,15 +260,16 @@ impl Traffic {
             );
             sleep(POLL_INTERVAL).await;
         }
+        Ok(())
     }
 
-    /// Waits for the search index to catch up, and checks that it contains the visit.
-    pub(super) async fn ensure_indexed(&self, visit: u32) -> anyhow::Result<()> {
+    /// Waits for the search index to catch up, and checks that it contains the last arrival.
+    pub(super) async fn ensure_indexed(&self) -> anyhow::Result<()> {
         let request = pb::SearchInspectionsRequest {
-            container: self.container(visit),
+            container: container(self.namespace, self.arrivals - 1),
             ..Default::default()
         };
-        let found = search(&channel(&self.address), &request, STEP_TIMEOUT).await?;
+        let found = search(&channel(&self.node.address), &request, STEP_TIMEOUT).await?;
         ensure!(
             !found.is_empty(),
             "the node has lost the visit of {}",
@@ -179,8 +279,27 @@ impl Traffic {
     }
 }
 
-/// Returns a deterministic pseudo-random number.
-fn pseudo_random(visit: u32, stream: u32) -> u32 {
-    let Digest([a, b, c, d, ..]) = Digest::of([visit, stream].map(u32::to_be_bytes).as_flattened());
-    u32::from_be_bytes([a, b, c, d])
+/// Sets the retention of raw readings and personal data.
+async fn set_retention(client: &Cluster, days: u32) -> Result<(), Failure> {
+    let readings = pb::SetRetentionRequest {
+        context: Some(demo_context("retention")),
+        retention: Some(pb::Retention {
+            released_days: Some(days),
+            held_days: Some(days),
+            ..Default::default()
+        }),
+        reason: "benchmark".to_owned(),
+        replaces: None,
+    };
+    client.call(&readings).await?;
+    let personal = pb::SetPrivacyRetentionRequest {
+        context: Some(demo_context("privacy-retention")),
+        retention: Some(pb::PrivacyRetention { days, found_days: days }),
+        reason: "benchmark".to_owned(),
+    };
+    client.call(&personal).await.map(drop)
+}
+
+fn failed(operation: &str) -> impl FnOnce(Failure) -> anyhow::Error {
+    move |failure| anyhow!("{operation}: {}", failure.what)
 }
