@@ -40,10 +40,9 @@ impl RunningNodes for Site {
 
 impl Site {
     async fn new(visits: u8) -> Self {
-        let (mut driver, lane) = (LedgerDriver::at_version(Version::V6), LaneId(1));
-        driver
-            .install_lanes([build::lane(lane, "T1", &[Modality::Weighbridge])])
-            .unwrap();
+        let mut driver = LedgerDriver::at_version(Version::V6);
+        let lanes = (1..=visits).map(|visit| build::lane(LaneId(visit.into()), "T1", &[Modality::Weighbridge]));
+        driver.install_lanes(lanes).unwrap();
         let mut policy = Policy::initial();
         policy
             .required
@@ -55,7 +54,7 @@ impl Site {
         std::fs::create_dir(data_dir.path().join("looks")).unwrap();
         for visit in 1..=visits {
             let announcement = build::announcement(format!("BOX{visit}").parse().unwrap(), "T1", Manifest::default());
-            let no = driver.announce(announcement).unwrap();
+            let (no, lane) = (driver.announce(announcement).unwrap(), LaneId(visit.into()));
             driver.record_manifest_weights(no, Weights::ZERO).unwrap();
             driver.start_pass(no, lane).unwrap();
             let content = Bytes::from(vec![visit; 300_000]);
