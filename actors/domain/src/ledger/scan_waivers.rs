@@ -172,8 +172,9 @@ impl Ledger {
     /// referral prevents that, so it is recorded although the scan is already required.
     pub(super) fn is_scan_waivable_ungated(&self, case: &Inspection) -> bool {
         let is_listed = self.scan_waivers().any(|(_, waiver)| waiver.visits.contains(&case.no));
-        case.is_before_pass()
-            && !self.is_satisfied_by_scans(case)
+        // A referral would void an image that has already arrived, and no waiver replaces that one.
+        (case.is_before_pass() || case.stage.lane().is_some())
+            && !has_usable_image(case)
             && (is_listed || case.targeting.selection.as_deref().is_none_or(Selection::is_routine))
     }
 
@@ -298,9 +299,7 @@ impl Ledger {
         }
         let stage = match case.conclusion {
             None => self.stage_for_controls(case, true, false, false),
-            Some(_) if Measurements::of(case, None).coverage(Modality::Radiography).state == CheckState::Passed => {
-                return None;
-            }
+            Some(_) if has_usable_image(case) => return None,
             Some(_) => Stage::UnderReview,
         };
         Some(Event::ScanWaiverRevoked {
@@ -372,6 +371,10 @@ impl Ledger {
             && case.required_gaps().all(|sensor| sensor == Modality::Radiography)
             && self.has_valid_release_approval(&completed)
     }
+}
+
+fn has_usable_image(case: &Inspection) -> bool {
+    Measurements::of(case, None).coverage(Modality::Radiography).state == CheckState::Passed
 }
 
 fn prevents_waiver(check: &Check) -> bool {

@@ -285,6 +285,41 @@ fn a_referral_counts_although_the_scan_is_already_required() {
     }
 }
 
+#[test]
+fn a_referral_during_a_pass_counts_if_the_image_then_fails() {
+    let mut site = site_with(Transport::Live, Some(full_budget()));
+    let inspection = site.case(CONTAINER).no;
+    site.start_pass(inspection, LANE).unwrap();
+    waive(&mut site, &[]);
+    site.refer(CONTAINER, Channel::Scan).unwrap();
+    let others = SENSORS.into_iter().filter(|sensor| *sensor != Radiography);
+    let evidence = Vec::from_iter(others.map(|sensor| site.evidence(sensor, xray_down(), true)));
+    site.finish_pass(inspection, LANE, evidence).unwrap();
+    site.run_actors();
+    site.advance(5 * MINUTE_MS);
+    assert_eq!(release_blockers(&site, CONTAINER), [Blocker::MissingEvidence]);
+    site.assert_consistent();
+}
+
+#[test]
+fn a_referral_does_not_void_an_image_that_has_just_arrived() {
+    let mut site = site();
+    site.advance(2 * MINUTE_MS);
+    let (now, others) = (
+        site.ledger.now(),
+        SENSORS.into_iter().filter(|sensor| *sensor != Radiography),
+    );
+    site.write_record(Radiography, &[CONTAINER], now, Load::default());
+    site.run_actors();
+    site.refer(CONTAINER, Channel::Scan).unwrap();
+    for sensor in others {
+        site.write_record(sensor, &[CONTAINER], now, Load::default());
+    }
+    site.run_actors();
+    site.advance(JOIN_WAIT_MS);
+    assert!(site.may_leave(CONTAINER));
+}
+
 fn declare_from(site: &mut Site, container: &str, country: &str) {
     let manifest = Manifest {
         dispatch_country: country.into(),
