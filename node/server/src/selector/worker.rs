@@ -17,6 +17,7 @@ use portcullis_domain::inspection::{Inspection, Stage};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::packed::PackedManifest;
 use portcullis_domain::routing::Routing;
+use portcullis_domain::selection::ListHit;
 use portcullis_domain::targeting::ListVersion;
 use portcullis_domain::version::Rule;
 use tokio::sync::watch;
@@ -45,6 +46,8 @@ const OVERDUE_RETRY_INTERVAL: Duration = Duration::from_secs(60);
 /// Period after a list's import during which containers may be selected for checks, but not released, without waiting
 /// for the list's index.
 const NEW_LIST_GRACE_MS: u64 = 5 * 60 * 1000;
+/// Period after a list's import by which all open inspections are assumed to have been screened against it.
+const RESCREENING_MAX_MS: u64 = 60 * 60 * 1000;
 
 /// The selection inputs shared by all inspections. Any change triggers a recheck of every open inspection.
 #[derive(Default, PartialEq)]
@@ -371,8 +374,8 @@ impl Worker<'_> {
                 return None;
             }
         }
-        if problems.slow && can_defer_hits(ledger) {
-            inputs.hits.clear();
+        if problems.slow {
+            inputs.hits.retain(|hit| !can_defer_hit(ledger, case, hit));
         }
         inputs.unscreened = problems.failed && grace_expired;
         if inputs.proof.is_none()
@@ -442,9 +445,14 @@ impl Worker<'_> {
     }
 }
 
-/// Whether hits can wait for a store that is being rebuilt, and so may lack their dismissals. That holds during a freeze,
-/// unless a list has been imported since the restore.
-fn can_defer_hits(ledger: &Ledger) -> bool {
+/// Whether a hit can wait for a store that is being rebuilt, and so may lack its dismissal. That holds during a freeze,
+/// if the container was screened against the list before the restore. Any other hit may be new.
+fn can_defer_hit(ledger: &Ledger, case: &Inspection, hit: &ListHit) -> bool {
     let recovery = ledger.recovery().filter(|_| ledger.is_frozen());
-    recovery.is_some_and(|recovery| ledger.watch_lists().all(|list| list.at < recovery.at))
+    let import = ledger.watch_lists().find(|record| record.list.name == hit.list);
+    let (Some(recovery), Some(import), Some(selection)) = (recovery, import, &case.targeting.selection) else {
+        return false;
+    };
+    let is_same_version = |logged: &ListHit| (&logged.list, logged.version) == (&hit.list, hit.version);
+    selection.hits().any(is_same_version) || recovery.restored_until.millis_since(import.at) > RESCREENING_MAX_MS
 }
