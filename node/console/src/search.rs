@@ -7,10 +7,10 @@ use axum::Router;
 use axum::extract::Query;
 use axum::response::Response;
 use axum::routing::get;
+use futures::future::join_all;
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::get_inspection_request::Target;
-use portcullis_proto::v1::search_service_client::SearchServiceClient;
 use tonic::{Code, Status};
 
 use self::query::{DIRECTIONS, FILTERS, MAX_NAME_BYTES, OUTCOMES, Scope, SearchPlan, TIERS};
@@ -62,6 +62,7 @@ async fn run_search(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result
                 found => groups.extend(found?),
             }
         }
+        let mut permitted = Vec::new();
         for (scope, request) in &plan.searches {
             // Only customs roles may search by find, threat or officer. `request.found` filters for cases with a find.
             if !frame.has_customs_role()
@@ -72,15 +73,14 @@ async fn run_search(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result
                     false => continue,
                 }
             }
-            let mut client = SearchServiceClient::new(api.clone());
-            let request = pb::SearchInspectionsRequest {
-                allow_incomplete: true,
-                ..request.clone()
-            };
-            match client.search_inspections(request).await {
+            permitted.push((scope, request));
+        }
+        let requests = Vec::from_iter(permitted.iter().map(|(_, request)| *request));
+        for ((scope, _), response) in permitted.into_iter().zip(search_each(api, &requests).await) {
+            match response {
                 Ok(page) => {
-                    is_incomplete |= page.get_ref().incomplete.is_some();
-                    groups.extend(result_group(draft, *scope, &plan.text, page.get_ref()));
+                    is_incomplete |= page.incomplete.is_some();
+                    groups.extend(result_group(draft, *scope, &plan.text, &page));
                 }
                 // The node refused the text as goods, a find or an officer, but it may still be a trader's name.
                 Err(status)
@@ -119,6 +119,37 @@ async fn run_search(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result
         @for section in groups { (section) }
         @if may_hold { p.gap { a.btn href=(url_with_query("/targeting", &[("container", &plan.text)]) + "#hold") { (say!("lookup-hold")) } } }
     })
+}
+
+/// Runs searches one at a time, to leave the node's readers to other users. Once the index is found to lag, the rest run
+/// together, because each waits for it and their sum would exceed the page's deadline.
+async fn search_each(
+    api: &ApiClient,
+    requests: &[&pb::SearchInspectionsRequest],
+) -> Vec<Result<pb::SearchInspectionsResponse, Status>> {
+    let mut responses = Vec::new();
+    for (index, request) in requests.iter().enumerate() {
+        let response = search(api, request).await;
+        let lags = response.as_ref().is_ok_and(|page| page.incomplete.is_some());
+        responses.push(response);
+        if lags {
+            let remaining = Vec::from_iter(requests[index + 1..].iter().map(|request| search(api, request)));
+            responses.extend(join_all(remaining).await);
+            break;
+        }
+    }
+    responses
+}
+
+async fn search(
+    api: &ApiClient,
+    request: &pb::SearchInspectionsRequest,
+) -> Result<pb::SearchInspectionsResponse, Status> {
+    let request = pb::SearchInspectionsRequest {
+        allow_incomplete: true,
+        ..request.clone()
+    };
+    Ok(api.search().search_inspections(request).await?.into_inner())
 }
 
 /// Renders links to the bill of lading and vessel calls that match `text`. Returns `None` if nothing matches.
