@@ -414,7 +414,7 @@ async fn lagging_node_receives_a_snapshot_and_missing_bundles() {
     cluster.start(lagging).await;
     cluster.assert_converged(leader).await;
     let restarted = cluster.node(lagging);
-    assert!(restarted.status().snapshot.is_some());
+    eventually("the snapshot is reported", || restarted.status().snapshot).await;
     assert_eq!(restarted.log_coverage().bundles, 2);
     assert_eq!(restarted.reading(digest).await.unwrap().unwrap().len(), 3_000_000);
     assert_eq!(all_entries(restarted).await, all_entries(cluster.node(leader)).await);
