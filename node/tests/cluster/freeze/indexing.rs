@@ -181,7 +181,7 @@ async fn gate_and_queue_work_before_the_indexes_and_nothing_is_decided_on_them()
     wait_for_field(&cluster, "cluster status", "/nodes/0/building_indexes", json!([])).await;
     wait_for_stage(&cluster, RETURNING, "under_review").await;
     let selection = run(&cluster, &format!("selection show {RETURNING}")).await.ok_json();
-    assert!(selection.to_string().contains("\"visits\":1"), "{selection}");
+    assert_eq!(selection["selection"]["trader_visits"], 1, "{selection}");
     let hits = run(&cluster, &format!("watchlist hits {DISMISSED}")).await.ok_json();
     assert_eq!(hits["hits"].as_array().unwrap().len(), 1, "{hits}");
     let found = run(&cluster, "inspection search --goods ceramic").await.ok_json();

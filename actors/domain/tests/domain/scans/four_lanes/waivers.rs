@@ -317,6 +317,7 @@ fn a_referral_does_not_void_an_image_that_has_just_arrived() {
     }
     site.run_actors();
     site.advance(JOIN_WAIT_MS);
+    site.review_image(Clear);
     assert!(site.may_leave(CONTAINER));
 }
 
