@@ -76,7 +76,8 @@ async fn run_search(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result
             permitted.push((scope, request));
         }
         let requests = Vec::from_iter(permitted.iter().map(|(_, request)| *request));
-        for ((scope, _), response) in permitted.into_iter().zip(search_each(api, &requests).await) {
+        let responses = search_each(api, &requests, is_incomplete).await;
+        for ((scope, _), response) in permitted.into_iter().zip(responses) {
             match response {
                 Ok(page) => {
                     is_incomplete |= page.incomplete.is_some();
@@ -121,23 +122,21 @@ async fn run_search(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result
     })
 }
 
-/// Runs searches one at a time, to leave the node's readers to other users. Once the index is found to lag, the rest run
+/// Runs searches one at a time, to leave the node's readers to other users. Once an index is found to lag, the rest run
 /// together, because each waits for it and their sum would exceed the page's deadline.
 async fn search_each(
     api: &ApiClient,
-    requests: &[&pb::SearchInspectionsRequest],
+    mut requests: &[&pb::SearchInspectionsRequest],
+    mut lags: bool,
 ) -> Vec<Result<pb::SearchInspectionsResponse, Status>> {
     let mut responses = Vec::new();
-    for (index, request) in requests.iter().enumerate() {
+    while !lags && let Some(request) = requests.split_off_first() {
         let response = search(api, request).await;
-        let lags = response.as_ref().is_ok_and(|page| page.incomplete.is_some());
+        lags = response.as_ref().is_ok_and(|page| page.incomplete.is_some());
         responses.push(response);
-        if lags {
-            let remaining = Vec::from_iter(requests[index + 1..].iter().map(|request| search(api, request)));
-            responses.extend(join_all(remaining).await);
-            break;
-        }
     }
+    let remaining = Vec::from_iter(requests.iter().map(|request| search(api, request)));
+    responses.extend(join_all(remaining).await);
     responses
 }
 
