@@ -87,9 +87,25 @@ fn read_proc_bytes(read: &impl Fn(&Path) -> Option<String>, file: &str, key: &st
     Some(value.split_whitespace().next()?.parse::<u64>().ok()? << 10)
 }
 
+/// Sums the given fields over all NUMA nodes, in bytes. Unlike `/proc/meminfo`, these files remain visible under
+/// systemd's `ProcSubset=pid`.
+fn read_numa_bytes(read: &impl Fn(&Path) -> Option<String>, keys: &[&str]) -> Option<u64> {
+    // A list of ranges, such as `0-1,4`.
+    let nodes = read(Path::new("/sys/devices/system/node/has_memory"))?;
+    let last_node: u16 = nodes.trim().rsplit([',', '-']).next()?.parse().ok()?;
+    (0..=last_node)
+        .flat_map(|node| keys.iter().map(move |key| (node, key)))
+        .filter_map(|(node, key)| {
+            let file = format!("/sys/devices/system/node/node{node}/meminfo");
+            read_proc_bytes(read, &file, &format!("Node {node} {key}"))
+        })
+        .reduce(u64::saturating_add)
+}
+
 /// The machine's memory or the lowest limit of the process's cgroups, version 1 or 2.
 fn limit(read: &impl Fn(&Path) -> Option<String>) -> Option<u64> {
-    let mut limit = read_proc_bytes(read, "/proc/meminfo", "MemTotal:")?;
+    let mut limit =
+        read_proc_bytes(read, "/proc/meminfo", "MemTotal:").or_else(|| read_numa_bytes(read, &["MemTotal:"]));
     for line in read(Path::new("/proc/self/cgroup")).unwrap_or_default().lines() {
         let (root, file, group) = match Vec::from_iter(line.splitn(3, ':'))[..] {
             [_, "", group] => ("/sys/fs/cgroup", "memory.max", group),
@@ -97,10 +113,15 @@ fn limit(read: &impl Fn(&Path) -> Option<String>) -> Option<u64> {
             _ => continue,
         };
         let groups = Path::new(group.trim_start_matches('/')).ancestors();
-        let limits = groups.filter_map(|group| read(&Path::new(root).join(group).join(file))?.trim().parse().ok());
-        limit = limits.fold(limit, u64::min);
+        let limits = groups.filter_map(|group| {
+            read(&Path::new(root).join(group).join(file))?
+                .trim()
+                .parse::<u64>()
+                .ok()
+        });
+        limit = limits.chain(limit).min();
     }
-    Some(limit)
+    limit
 }
 
 fn available_bytes(read: impl Fn(&Path) -> Option<String>, reserve_percent: u64) -> Option<u64> {
@@ -109,7 +130,13 @@ fn available_bytes(read: impl Fn(&Path) -> Option<String>, reserve_percent: u64)
         reserve_percent,
         read_proc_bytes(&read, "/proc/self/status", "VmRSS:")?,
     );
-    Some(process_headroom.min(read_proc_bytes(&read, "/proc/meminfo", "MemAvailable:").unwrap_or(u64::MAX)))
+    let machine_available = read_proc_bytes(&read, "/proc/meminfo", "MemAvailable:").or_else(|| {
+        read_numa_bytes(
+            &read,
+            &["MemFree:", "Active(file):", "Inactive(file):", "SReclaimable:"],
+        )
+    });
+    Some(process_headroom.min(machine_available.unwrap_or(u64::MAX)))
 }
 
 #[cfg(test)]
@@ -161,5 +188,32 @@ mod tests {
         ];
         assert_eq!(available_mib(&container), Some(0));
         assert_eq!(available_bytes(|_| None, IMPORT_RESERVE_PERCENT), None);
+    }
+
+    #[test]
+    fn limits_apply_without_proc_meminfo() {
+        let hidden = ("/proc/meminfo", "");
+        let cgroup = [
+            hidden,
+            ("/proc/self/cgroup", "0::/node\n"),
+            ("/sys/fs/cgroup/node/memory.max", "2097152000\n"),
+        ];
+        assert_eq!(available_mib(&cgroup), Some(1000));
+
+        let with_second_node = |meminfo: &'static str| {
+            available_mib(&[
+                hidden,
+                ("/sys/devices/system/node/has_memory", "0,2\n"),
+                (
+                    "/sys/devices/system/node/node0/meminfo",
+                    "Node 0 MemTotal: 2048000 kB\nNode 0 MemFree: 1024000 kB\n",
+                ),
+                ("/sys/devices/system/node/node2/meminfo", meminfo),
+            ])
+        };
+        let idle = "Node 2 MemTotal: 2048000 kB\nNode 2 MemFree: 2048000 kB\n";
+        assert_eq!(with_second_node(idle), Some(2500));
+        let busy = "Node 2 MemTotal: 2048000 kB\nNode 2 MemFree: 0 kB\nNode 2 Inactive(file): 204800 kB\n";
+        assert_eq!(with_second_node(busy), Some(1200));
     }
 }
