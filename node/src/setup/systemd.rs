@@ -2,7 +2,7 @@
 //! replace them later.
 
 use std::os::unix::fs::PermissionsExt as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context as _, ensure};
@@ -40,6 +40,9 @@ const UNITS: [(&str, &str); 6] = [
 ];
 const SYSUSERS: &str = include_str!("../../../deploy/systemd/portcullis.sysusers");
 const FIRST_UNPRIVILEGED_PORT: u16 = 1024;
+/// A file system that is mounted at or above one of these directories is never made writable as a whole.
+const SYSTEM_DIRECTORIES: &str = "/boot/efi /dev/shm /etc/portcullis /home /opt /root /run/user /tmp /usr/lib /usr/local \
+    /usr/share /var/cache /var/lib/portcullis /var/log /var/spool /var/tmp";
 
 /// Returns whether systemd is running, using the same test as sd_booted(3).
 pub(super) fn is_running() -> bool {
@@ -147,11 +150,7 @@ fn unit_overrides(installation: &Installation, settings: &Settings) -> Vec<(&'st
     let store = quote(&format!("BACKUP_TO={}", settings.backup_to));
     let mut worker = format!("Environment={store}\n");
     if let Some(backups) = backup_directory(&settings.backup_to).filter(|path| *path != installation.default_backups) {
-        let writable = quote(&format!("-{}", backups.display()));
-        worker += &format!(
-            "ReadWritePaths={writable}\n{}\n[Unit]\nAfter=remote-fs.target\n",
-            sandbox_exception(&backups)
-        );
+        worker += &format!("{}\n[Unit]\nAfter=remote-fs.target\n", write_access(&backups));
     }
     let mut overrides = vec![
         (NODE, node.to_owned()),
@@ -159,10 +158,53 @@ fn unit_overrides(installation: &Installation, settings: &Settings) -> Vec<(&'st
         (WORKER, worker),
     ];
     if let Some(folder) = &settings.document_folder {
-        let writable = quote(&format!("-{}", folder.display()));
-        overrides.push((EDI, format!("ReadWritePaths={writable}\n{}", sandbox_exception(folder))));
+        overrides.push((EDI, write_access(folder)));
     }
     overrides
+}
+
+/// Returns the directives that let a unit write to `directory`.
+///
+/// They name its mount point if possible. systemd would bind-mount a directory below that, and the service would keep
+/// writing to the old file system after a share is remounted.
+fn write_access(directory: &Path) -> String {
+    // The directory is missing while its share is not mounted, so resolve the links in the part that exists.
+    let resolved = directory.ancestors().find_map(|ancestor| {
+        Some(
+            ancestor
+                .canonicalize()
+                .ok()?
+                .join(directory.strip_prefix(ancestor).ok()?),
+        )
+    });
+    // Only fstab lists a share that is not mounted now.
+    let tables = ["/proc/self/mounts", "/etc/fstab"].map(|file| std::fs::read(file).unwrap_or_default());
+    let table = tables.join(&b'\n');
+    let mount_point = resolved.and_then(|path| writable_mount_point(&path, &String::from_utf8_lossy(&table)));
+    let writable = quote(&format!("-{}", mount_point.as_deref().unwrap_or(directory).display()));
+    format!("ReadWritePaths={writable}\n{}", sandbox_exception(directory))
+}
+
+/// Returns the innermost mount point of `directory` in a table in fstab(5) format, unless it holds a system directory.
+fn writable_mount_point(directory: &Path, table: &str) -> Option<PathBuf> {
+    let rows = table.lines().filter(|line| !line.trim_start().starts_with('#'));
+    let mount_points = rows.filter_map(|row| {
+        let mut fields = row.split_whitespace().skip(1);
+        let mut point = PathBuf::from(fields.next()?.replace("\\040", " ").replace("\\134", "\\"));
+        let below = directory.strip_prefix(&point).ok()?;
+        // An indirect autofs map mounts each share on demand, one level below its own mount point.
+        if fields.next() == Some("autofs") && fields.next()?.split(',').any(|option| option == "indirect") {
+            point.extend(below.iter().next());
+        }
+        Some(point)
+    });
+    mount_points
+        .max_by_key(|point| point.components().count())
+        .filter(|point| {
+            !SYSTEM_DIRECTORIES
+                .split(' ')
+                .any(|system| Path::new(system).starts_with(point))
+        })
 }
 
 /// Returns the directive that makes `directory` visible in the unit's sandbox, if one is needed.
@@ -217,6 +259,38 @@ fn execute(program: &str, arguments: &[&str]) -> anyhow::Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn shares_are_named_by_their_mount_point_but_system_directories_never() {
+        let table = "/dev/a / ext4 rw\n/dev/b /var ext4 rw\n/dev/c /home ext4 rw\n/dev/d none swap sw\n\
+            /dev/e /var/lib/portcullis ext4 rw\n#nas:/old /srv nfs rw\nnas:/a /mnt/nas nfs rw\n\
+            nas:/b /mnt/nas/inner nfs rw\n//nas/c /var/port\\040office cifs noauto\n\
+            systemd-1 /mnt/auto autofs rw,direct\nauto.misc /misc autofs rw,indirect\n";
+        for (directory, expected) in [
+            ("/mnt/nas/backups", Some("/mnt/nas")),
+            ("/mnt/nas", Some("/mnt/nas")),
+            ("/mnt/nas/inner/a/b", Some("/mnt/nas/inner")),
+            ("/var/port office/in", Some("/var/port office")),
+            ("/mnt/auto/backups", Some("/mnt/auto")),
+            ("/misc/nas/backups", Some("/misc/nas")),
+            ("/mnt/nas2/backups", None),
+            ("/srv/edi", None),
+            ("/var/backups/port", None),
+            ("/var/lib/portcullis/backups", None),
+            ("/home/ana/in", None),
+        ] {
+            let found = writable_mount_point(Path::new(directory), table);
+            assert_eq!(found.as_deref(), expected.map(Path::new), "{directory}");
+        }
+    }
+
+    #[test]
+    fn a_missing_directory_on_a_system_file_system_is_named_itself() {
+        assert_eq!(
+            write_access(Path::new("/home/no-such-user/in")),
+            "ReadWritePaths=\"-/home/no-such-user/in\"\nProtectHome=read-only\n"
+        );
+    }
 
     #[test]
     fn quote_escapes_quotes_backslashes_and_specifiers() {
