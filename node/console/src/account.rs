@@ -12,8 +12,8 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 
 use crate::Backend;
-use crate::api_client::{ApiClient, SESSION_COOKIE, new_secret};
-use crate::browser::{is_encrypted, set_cookie_header};
+use crate::api_client::{ApiClient, new_secret};
+use crate::browser::{is_encrypted, session_cookie_headers};
 use crate::controls::{FormDraft, FormError, url_with_query};
 use crate::formatting::{person_name, utc};
 use crate::frame::{bare_page, language_switcher, refusal_page};
@@ -187,7 +187,7 @@ async fn submit(task: AccountTask, api: ApiClient, extensions: Extensions, field
         draft.error = Some(problem);
         return page(task, &draft);
     }
-    let cookie = [set_cookie_header(SESSION_COOKIE, &secret, is_encrypted(&extensions))];
+    let cookie = session_cookie_headers(&secret, is_encrypted(&extensions));
     if task == LogIn {
         return (cookie, Redirect::to("/")).into_response();
     }

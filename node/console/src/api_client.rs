@@ -35,10 +35,7 @@ use tonic::{Code, Status};
 use tower::{Service, ServiceExt as _};
 
 use crate::Backend;
-use crate::browser::cookie;
-
-/// The name of the cookie that holds the session secret.
-pub(crate) const SESSION_COOKIE: &str = "portcullis-session";
+use crate::browser::session_secret;
 
 /// How long one page retries during a leader election or a network partition.
 const RETRY_TIMEOUT: Duration = Duration::from_secs(5);
@@ -151,7 +148,7 @@ where
     type Rejection = Infallible;
 
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Infallible> {
-        let secret = cookie(&parts.headers, SESSION_COOKIE);
+        let secret = session_secret(&parts.headers);
         // Background refreshes are retried by the page's script, not here.
         let is_background = parts.uri.path().starts_with("/live/");
         Ok(Self {
@@ -268,7 +265,7 @@ mod tests {
                 Ok(status.into_http())
             }
         }));
-        let request = Request::get(page).header("cookie", format!("{SESSION_COOKIE}=secret"));
+        let request = Request::get(page).header("cookie", "portcullis-session=secret");
         let Ok(api) = ApiClient::from_request_parts(&mut request.body(()).unwrap().into_parts().0, &node).await;
         let request = pb::OpenLaneRequest {
             reason: "morning".to_owned(),

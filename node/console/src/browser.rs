@@ -4,12 +4,22 @@ use axum::extract::Request;
 use axum::http::header::{CACHE_CONTROL, CONTENT_SECURITY_POLICY, COOKIE, HOST, ORIGIN, REFERRER_POLICY, SET_COOKIE};
 use axum::http::header::{X_CONTENT_TYPE_OPTIONS, X_FRAME_OPTIONS};
 use axum::http::uri::Scheme;
-use axum::http::{HeaderMap, HeaderValue, Method, StatusCode};
+use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode};
 use axum::middleware::Next;
-use axum::response::{IntoResponse as _, Response};
+use axum::response::{AppendHeaders, IntoResponse as _, Response};
+
+/// Holds the session secret. Nodes before 0.7 know only this cookie.
+const SESSION_COOKIE: &str = "portcullis-session";
+/// A copy of the session cookie under TLS. Browsers let no other host of the same domain set a name with this prefix.
+const HOST_SESSION_COOKIE: &str = "__Host-portcullis-session";
 
 /// Returns the value of a request cookie, unless it is absent or empty.
 pub(crate) fn cookie<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
+    cookie_values(headers, name).next().filter(|value| !value.is_empty())
+}
+
+/// Returns the values of all request cookies with this name. Cookies for different domains or paths can share a name.
+fn cookie_values<'a>(headers: &'a HeaderMap, name: &str) -> impl Iterator<Item = &'a str> {
     let cookie_headers = headers
         .get_all(COOKIE)
         .into_iter()
@@ -17,13 +27,33 @@ pub(crate) fn cookie<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> 
     let pairs = cookie_headers
         .flat_map(|value| value.split(';'))
         .filter_map(|pair| pair.trim().split_once('='));
-    let found = pairs.into_iter().find(|(key, _)| *key == name);
-    found.map(|(_, value)| value).filter(|value| !value.is_empty())
+    pairs.filter(move |(key, _)| *key == name).map(|(_, value)| value)
+}
+
+/// Returns the session secret of a request.
+///
+/// The prefixed cookie takes precedence over one that another host has added. It is outdated if its unprefixed copy
+/// was replaced, which a login on an older node does during a rolling upgrade.
+pub(crate) fn session_secret(headers: &HeaderMap) -> Option<&str> {
+    let prefixed = cookie(headers, HOST_SESSION_COOKIE);
+    match cookie_values(headers, SESSION_COOKIE).any(|value| Some(value) == prefixed) {
+        true => prefixed,
+        false => cookie(headers, SESSION_COOKIE).or(prefixed),
+    }
+}
+
+/// Builds the headers that store a session secret in the browser. An empty secret deletes it.
+pub(crate) fn session_cookie_headers(secret: &str, encrypted: bool) -> AppendHeaders<Vec<(HeaderName, String)>> {
+    let mut headers = vec![set_cookie_header(SESSION_COOKIE, secret, encrypted)];
+    if encrypted {
+        headers.push(set_cookie_header(HOST_SESSION_COOKIE, secret, true));
+    }
+    AppendHeaders(headers)
 }
 
 /// Builds a `Set-Cookie` header for a cookie that scripts cannot read and cross-site form posts do not carry. An empty
 /// value deletes the cookie.
-pub(crate) fn set_cookie_header(name: &str, value: &str, encrypted: bool) -> (axum::http::HeaderName, String) {
+pub(crate) fn set_cookie_header(name: &str, value: &str, encrypted: bool) -> (HeaderName, String) {
     let secure = if encrypted { "; Secure" } else { "" };
     let expiry = if value.is_empty() { "; Max-Age=0" } else { "" };
     (
@@ -129,6 +159,44 @@ mod tests {
             (cookie(&request_headers, "x"), cookie(&request_headers, "session")),
             (None, None)
         );
+    }
+
+    #[test]
+    fn session_is_read_under_either_name_and_cannot_be_shadowed() {
+        for cookies in [
+            "portcullis-session=own",
+            "__Host-portcullis-session=own",
+            "portcullis-session=planted; portcullis-session=own; __Host-portcullis-session=own",
+            "__Host-portcullis-session=outdated; portcullis-session=own",
+        ] {
+            assert_eq!(
+                session_secret(&headers(&[("cookie", cookies)])),
+                Some("own"),
+                "{cookies}"
+            );
+        }
+        assert_eq!(session_secret(&HeaderMap::new()), None);
+    }
+
+    #[test]
+    fn prefixed_session_cookie_is_set_and_deleted_only_under_tls() {
+        let values = |secret: &str, encrypted: bool| {
+            let response = session_cookie_headers(secret, encrypted).into_response();
+            let all = response.headers().get_all(SET_COOKIE);
+            Vec::from_iter(all.iter().map(|value| value.to_str().unwrap().to_owned()))
+        };
+        assert_eq!(
+            values("s", false),
+            ["portcullis-session=s; Path=/; HttpOnly; SameSite=Lax"]
+        );
+        assert_eq!(
+            values("s", true),
+            [
+                "portcullis-session=s; Path=/; HttpOnly; SameSite=Lax; Secure",
+                "__Host-portcullis-session=s; Path=/; HttpOnly; SameSite=Lax; Secure",
+            ]
+        );
+        assert_eq!(values("", true).concat().matches("Max-Age=0").count(), 2);
     }
 
     #[test]

@@ -2,7 +2,7 @@
 
 use axum::extract::{Form, Query};
 use axum::http::{Extensions, HeaderMap, StatusCode};
-use axum::response::{IntoResponse, Redirect, Response};
+use axum::response::{AppendHeaders, IntoResponse, Redirect, Response};
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use maud::{Markup, html};
@@ -11,8 +11,8 @@ use portcullis_proto::v1::begin_login_request::Way;
 use portcullis_proto::v1::finish_login_request::Login;
 use tonic::{Code, Status};
 
-use crate::api_client::{ApiClient, SESSION_COOKIE, is_retryable, new_secret};
-use crate::browser::{cookie, is_encrypted, node_origin, set_cookie_header};
+use crate::api_client::{ApiClient, is_retryable, new_secret};
+use crate::browser::{cookie, is_encrypted, node_origin, session_cookie_headers, set_cookie_header};
 use crate::frame::{bare_page, language_switcher, load_error_page, status_message};
 use crate::language::say;
 
@@ -167,17 +167,12 @@ async fn finish_login(api: &ApiClient, extensions: &Extensions, login: Login) ->
     match api.login().finish_login(request).await {
         Ok(_) => {
             let encrypted = is_encrypted(extensions);
-            let cookies = [
-                set_cookie_header(SESSION_COOKIE, &secret, encrypted),
-                set_cookie_header(PENDING_LOGIN_COOKIE, "", encrypted),
-            ];
-            let mut response = Redirect::to("/").into_response();
-            for (name, value) in cookies {
-                if let Ok(value) = value.parse() {
-                    response.headers_mut().append(name, value);
-                }
-            }
-            response
+            (
+                session_cookie_headers(&secret, encrypted),
+                AppendHeaders([set_cookie_header(PENDING_LOGIN_COOKIE, "", encrypted)]),
+                Redirect::to("/"),
+            )
+                .into_response()
         }
         Err(status) => match login {
             Login::Link(link) if is_retryable(&status) => form_with_error(api, &link, status_message(&status)).await,
@@ -224,7 +219,7 @@ pub(crate) async fn logout(api: ApiClient, extensions: Extensions) -> Response {
         Err(status) => return load_error_page(&status),
     }
     (
-        [set_cookie_header(SESSION_COOKIE, "", is_encrypted(&extensions))],
+        session_cookie_headers("", is_encrypted(&extensions)),
         Redirect::to("/login"),
     )
         .into_response()
