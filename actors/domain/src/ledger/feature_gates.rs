@@ -70,6 +70,15 @@ impl Ledger {
         }
     }
 
+    /// Returns the TOTP time steps that count as waited since an attempt. A clock that was set back counts too, because
+    /// attempts made while it was ahead would otherwise block codes until it catches up.
+    pub(super) fn steps_since_attempt(&self, attempted_step: u64, step: u64) -> u64 {
+        match self.is_rule_active(Rule::BackoffFollowsClock) {
+            true => step.abs_diff(attempted_step),
+            false => step.saturating_sub(attempted_step),
+        }
+    }
+
     pub(super) fn record_call_discharge(&mut self, no: InspectionNo) {
         if self.is_rule_active(Rule::ReportsAreReconciled) {
             self.record_call_discharge_ungated(no);

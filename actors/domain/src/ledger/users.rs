@@ -154,7 +154,7 @@ impl Ledger {
             UserChange::CodeAttempted { step } => {
                 if !self
                     .credential_of(&name)
-                    .is_some_and(|state| allows_attempt(state, *step))
+                    .is_some_and(|state| allows_attempt(state, self.steps_since_attempt(state.attempted_step, *step)))
                 {
                     return refuse(RefusalReason::CodeRefused, "code", detail!("login-codes-throttled"));
                 }
@@ -364,10 +364,8 @@ impl Ledger {
     }
 }
 
-fn allows_attempt(state: &CredentialState, step: u64) -> bool {
-    let has_waited = |excess_attempts: u32| {
-        step.saturating_sub(state.attempted_step) >= (1_u64 << excess_attempts.min(BACKOFF_DOUBLINGS_MAX))
-    };
+fn allows_attempt(state: &CredentialState, waited_steps: u64) -> bool {
+    let has_waited = |excess_attempts: u32| waited_steps >= (1_u64 << excess_attempts.min(BACKOFF_DOUBLINGS_MAX));
     state.attempts < ATTEMPTS_MAX
         && state
             .attempts

@@ -3,6 +3,7 @@ use crate::auth::access::Role::{self, Administrator, ImageAnalyst, Officer, View
 use crate::auth::session::Login;
 use crate::base::codec::{from_bytes, to_bytes};
 use crate::base::id::{ClusterId, RequestId, SourceId};
+use crate::base::version::Version;
 use crate::ledger::testing::bootstrapped_ledger;
 use crate::log::command::{
     ClusterCommand, Command, CommandBody, ExternalBody, ExternalCommand, NewSession, RecoveryCommand, TargetingCommand,
@@ -495,6 +496,30 @@ fn totp_backoff_and_lockout_do_not_block_recovery_codes() {
     assert_eq!((1..100_u64).filter(|n| attempt(&mut office, n * 1000)).count(), 93);
     office.log_in("ana", None, Some(0)).unwrap();
     assert!(attempt(&mut office, 100_000));
+}
+
+#[test]
+fn wrong_codes_while_the_clock_is_ahead_do_not_block_codes_after_its_correction() {
+    let mut office = Office::new();
+    let attempt = |office: &mut Office, step: u64| {
+        office
+            .change_user("ana", "ana", UserChange::CodeAttempted { step }, None)
+            .is_ok()
+    };
+    assert_eq!((0..9).filter(|_| attempt(&mut office, 9000)).count(), 5);
+
+    let mut older = office.ledger.clone();
+    older.version = Version::V6.number();
+    let by = Principal::new(name("ana").to_string()).unwrap();
+    let decision = older.decide_user(&by, name("ana"), UserChange::CodeAttempted { step: 20 });
+    assert_eq!(decision.err().map(|refusal| refusal.reason), Some(CodeRefused));
+
+    // The backoff continues from the corrected time, and a node whose clock is a step behind does not end it.
+    assert_eq!(
+        [20, 20, 19, 21, 22].map(|step| attempt(&mut office, step)),
+        [true, false, false, false, true]
+    );
+    office.log_in("ana", Some(22), None).unwrap();
 }
 
 #[test]
