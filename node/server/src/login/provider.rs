@@ -17,6 +17,7 @@ use portcullis_wire::login::encode_secret;
 use serde_json::Value;
 use tokio::time::Instant;
 use url::form_urlencoded::{Serializer, byte_serialize, parse};
+use url::{Host, Url};
 
 use super::claims::{ExpectedClaims, person_name, validate_id_token};
 use super::request::{JsonResponse, http_client, send};
@@ -389,15 +390,22 @@ fn scope(metadata: &Value) -> String {
     scopes.join(" ")
 }
 
-/// Returns an endpoint from the discovery document. It must use HTTPS unless the issuer uses plain HTTP.
+/// Returns an endpoint from the discovery document. It must use HTTPS, unless both it and the issuer are on this
+/// machine. The configuration allows plain HTTP only for such an issuer.
 fn endpoint(metadata: &Value, key: &str) -> Result<String, LoginError> {
     let missing = || LoginError::Provider(format!("the identity provider does not publish its {key}"));
     let endpoint = metadata[key].as_str().ok_or_else(missing)?;
     let issuer = metadata["issuer"].as_str().unwrap_or_default();
-    match endpoint.starts_with("https://") || issuer.starts_with("http://") {
+    let is_local = Url::parse(endpoint).is_ok_and(|url| match url.host() {
+        Some(Host::Domain(name)) => name == "localhost",
+        Some(Host::Ipv4(address)) => address.is_loopback(),
+        Some(Host::Ipv6(address)) => address.is_loopback(),
+        None => false,
+    });
+    match endpoint.starts_with("https://") || (issuer.starts_with("http://") && is_local) {
         true => Ok(endpoint.to_owned()),
         false => Err(LoginError::Provider(format!(
-            "the identity provider's {key} is not encrypted"
+            "the identity provider's {key} is not encrypted; configure the provider to publish an https:// address"
         ))),
     }
 }
@@ -489,6 +497,23 @@ mod tests {
             proxy: Some(proxy),
         };
         (Provider::new(section).unwrap(), posted)
+    }
+
+    #[test]
+    fn plain_http_endpoints_need_a_local_host_and_a_local_issuer() {
+        for (issuer, url, is_accepted) in [
+            (ISSUER, "https://login.example/token", true),
+            (ISSUER, "http://127.0.0.1:8080/token", true),
+            (ISSUER, "http://localhost/token", true),
+            (ISSUER, "http://[::1]/token", true),
+            (ISSUER, "http://login.example/token", false),
+            (ISSUER, "http://localhost.login.example/token", false),
+            (ISSUER, "http://localhost:80@login.example/token", false),
+            ("https://login.example", "http://127.0.0.1/token", false),
+        ] {
+            let metadata = json!({ "issuer": issuer, "token_endpoint": url });
+            assert_eq!(endpoint(&metadata, "token_endpoint").is_ok(), is_accepted, "{url}");
+        }
     }
 
     #[tokio::test]
