@@ -21,7 +21,7 @@ use crate::language::say;
 
 type FormPairs = Vec<(String, String)>;
 
-/// An entered code of at least this length is a recovery code. TOTP codes have six characters.
+/// An entered code of at least this many characters is a recovery code. TOTP codes have six characters.
 const RECOVERY_CODE_CHARACTERS: usize = 16;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -207,6 +207,10 @@ fn untrimmed_field(draft: &FormDraft, name: &str) -> String {
     found.map(|(_, value)| value.clone()).unwrap_or_default()
 }
 
+fn is_recovery_code(entered: &str) -> bool {
+    entered.chars().count() >= RECOVERY_CODE_CHARACTERS
+}
+
 async fn enrol_or_authenticate(
     task: AccountTask,
     api: &ApiClient,
@@ -234,7 +238,7 @@ async fn enrol_or_authenticate(
         return Ok(());
     }
     let (code, recovery_code) = match (draft.get("code"), draft.get("recovery")) {
-        (entered, "") if entered.len() >= RECOVERY_CODE_CHARACTERS => ("", entered),
+        (entered, "") if is_recovery_code(entered) => ("", entered),
         both => both,
     };
     let request = pb::AuthenticateUserRequest {
@@ -252,6 +256,12 @@ async fn enrol_or_authenticate(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn app_code_in_multibyte_digits_is_not_a_recovery_code() {
+        assert!(!is_recovery_code("९६९ ४२९"));
+        assert!(is_recovery_code("GEZDGNBVGY3TQOJQ"));
+    }
 
     #[test]
     fn forms_require_two_factors_and_never_echo_secrets() {
