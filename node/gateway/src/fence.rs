@@ -283,6 +283,11 @@ impl Fence {
         }
     }
 
+    /// Returns whether the current cluster was restored, and officers have not yet confirmed its recovery.
+    pub(crate) fn is_frozen(&self) -> bool {
+        self.binding.borrow().current.frozen
+    }
+
     /// Returns the number of live endpoints that belong to another cluster.
     pub(crate) fn refused_count(&self) -> usize {
         self.endpoints

@@ -568,3 +568,65 @@ async fn scanner_gateway_resubmits_lost_scans_and_rejects_the_former_cluster() {
             .contains(HELD)
     );
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: recovery"]
+async fn rebuilt_scanner_gateway_catches_up_only_once_its_share_is_mounted() {
+    let mut sites = Sites::start("").await;
+    let config = "state_dir = 'state'\nsettle_ms = 100\n[scanners.north]\nfolder = 'scans'\n";
+    fs::write(sites.0.path("gateway.toml"), config).unwrap();
+    sites.0.issue_certificate(&sites.0.path("pki"), "system", "north").await;
+    sites.0.grant("system/north", "device", &["--terminal", "T1"]).await;
+    sites.run_ok(MAIN, ANA, "scanner add north --terminal T1").await;
+    let mut edi_gateway = sites.start_edi_gateway();
+    sites.deliver_and_await_release(&[HELD]).await;
+    edi_gateway.kill().await.unwrap();
+    let (folder, share) = (sites.0.path("scans"), sites.0.path("share"));
+    let mut gateway = sites.start_gateway("system-north", "scanner run --config ./gateway.toml");
+    let honest = include_bytes!("../../../docs/samples/honest.png");
+    fs::write(format!("{folder}/{ORDINARY}.png"), honest).unwrap();
+    sites.wait_for_log(&format!("{ORDINARY}.png")).await;
+    sites
+        .wait_for_output(MAIN, BEN, &format!("inspection show {ORDINARY}"), "scan_recorded")
+        .await;
+    sites.back_up().await;
+
+    // The machine is lost with the gateway's state. The scanner goes on writing to its share, which the new machine has
+    // not mounted.
+    gateway.kill().await.unwrap();
+    fs::remove_dir_all(sites.0.path("state")).unwrap();
+    fs::rename(&folder, &share).unwrap();
+    fs::create_dir(&folder).unwrap();
+    let hidden = include_bytes!("../../../docs/samples/hidden.png");
+    fs::write(format!("{share}/{HELD}.png"), hidden).unwrap();
+    sites.kill_main_site_and_restore().await;
+    let _gateway = sites.start_gateway("system-north", "scanner run --config ./gateway.toml");
+    sites.wait_for_log("mount the share").await;
+    sites
+        .wait_for_output(RECOVERY, ANA, "scanner ls", "folder_unreadable")
+        .await;
+    let scanner_entry_state = async || {
+        let recovery = sites.run_ok(RECOVERY, BEN, "recovery show").await;
+        let entries = recovery["entries"].as_array().unwrap();
+        entries.iter().find(|entry| entry["subject"] == "north").unwrap()["state"].clone()
+    };
+    assert_eq!(scanner_entry_state().await, "open");
+    sites.run_ok(RECOVERY, BEN, "recovery report --terminal T1").await;
+    let refused = sites.run_at(RECOVERY, BEN, "recovery confirm --reason checked").await;
+    assert_ne!(refused.code, Some(0), "{refused:?}");
+
+    fs::rename(&share, &folder).unwrap();
+    eventually("the scanner's entry is resolved", async || {
+        let state = scanner_entry_state().await;
+        (state == "resolved").then_some(()).ok_or(sites.gateway_log())
+    })
+    .await;
+    let show = format!("inspection show {HELD}");
+    eventually("the waiting scan stops its container", async || {
+        let case = sites.run_ok(RECOVERY, BEN, &show).await["inspection"].take();
+        (case["scans"][0].is_object() && case["stage"] != "released")
+            .then_some(())
+            .ok_or(case.to_string())
+    })
+    .await;
+}

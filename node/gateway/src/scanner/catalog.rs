@@ -111,6 +111,14 @@ impl Catalog {
         self.store.scan(sql, stamp, decode, |entries| entries.for_each(visit));
     }
 
+    /// Returns whether a file that was modified at or after `since_ms` matches. Tries the newest first.
+    pub(super) fn any_modified_since(&self, since_ms: u64, is_match: impl FnMut(Entry) -> bool) -> bool {
+        let sql = "SELECT * FROM files WHERE modified_ms >= ? ORDER BY modified_ms DESC";
+        self.store.scan(sql, [since_ms.cast_signed()], decode, |mut entries| {
+            Iterator::any(&mut entries, is_match)
+        })
+    }
+
     pub(super) fn for_each(&self, visit: impl FnMut(Entry)) {
         self.store
             .scan("SELECT * FROM files", [], decode, |entries| entries.for_each(visit));

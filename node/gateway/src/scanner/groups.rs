@@ -238,6 +238,14 @@ impl RecordCache {
         Some(record)
     }
 
+    /// Returns whether a file is an image, a portal file or a readable record.
+    pub(super) fn is_scan_file(&mut self, entry: &Entry, scanner: &Scanner) -> bool {
+        match is_record(entry) {
+            true => matches!(self.get(entry, scanner), Some((_, None | Some(RecordError::N42)))),
+            false => may_start_scan(entry) && kind_from_extension(&entry.name).is_interpreted(),
+        }
+    }
+
     /// Returns the scans with at least one file that matches `is_new`, oldest first.
     pub(super) fn groups(
         &mut self,

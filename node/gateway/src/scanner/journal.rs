@@ -235,6 +235,13 @@ impl Journal {
         !self.contains(&entry.fingerprint)
     }
 
+    /// Returns whether the file was submitted while the scanner's [`watermark`] was below `until_ms`.
+    pub(super) fn was_submitted_before(&self, entry: &Entry, until_ms: u64) -> bool {
+        self.handled
+            .get(&entry.fingerprint)
+            .is_some_and(|at| (1..until_ms).contains(&at))
+    }
+
     /// Returns the [`watermark`] of a file that was recorded under another path.
     pub(super) fn watermark_before_move(&self, entry: &Entry) -> Option<u64> {
         self.move_keys

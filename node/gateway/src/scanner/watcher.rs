@@ -1,6 +1,7 @@
 //! Watches one scanner's folder and submits each scan once it is complete. While the cluster is unreachable, scans stay
 //! queued in the folder.
 
+mod recognition;
 pub(super) mod stepped;
 
 use std::collections::BTreeMap;
@@ -15,6 +16,7 @@ use portcullis_domain::backoff::Backoff;
 use portcullis_proto::v1;
 use tokio::time::{sleep, timeout};
 
+use self::recognition::Recognition;
 use super::device_clock::DeviceClock;
 use super::groups::{RecordCache, ScanGroup, may_start_scan};
 use super::heartbeat::{self, FolderHealth};
@@ -63,6 +65,7 @@ struct Folder {
     /// Files checked on every poll: those of pending scans, active logs and unread data files.
     watched: Listing,
     is_unmounted: bool,
+    recognition: Recognition,
     record_cache: RecordCache,
     logs: Logs,
     clock: DeviceClock,
@@ -137,6 +140,7 @@ impl Folder {
             index: Index::default(),
             watched: Listing::default(),
             is_unmounted: false,
+            recognition: Recognition::default(),
             record_cache: RecordCache::default(),
             logs: Logs::default(),
             listed_at: None,
@@ -238,6 +242,7 @@ impl Folder {
     /// Polls the folder. Returns the scans that are not in the journal, and the first non-fatal error.
     fn find_pending(&mut self, scanner: &Scanner) -> Result<(Vec<ScanGroup>, Option<Failure>), Failure> {
         let started_at = Instant::now();
+        self.mark_unrecognised_if_new()?;
         let listing_error = self.poll(scanner)?;
         let is_new = |entry: &Entry| self.journal.is_new(entry);
         let (mut groups, log_error) = self.logs.update(&self.watched, scanner, &is_new, Some(&self.journal));
@@ -282,6 +287,9 @@ impl Folder {
             self.unread_to_report = unread.len();
         }
         self.unread_to_report += self.logs.report_damage(scanner.incomplete_timeout, now);
+        let unrecognised = self.recognise(&groups, scanner)?;
+        self.is_unmounted |= unrecognised.is_some();
+        let listing_error = listing_error.or(unrecognised);
         self.prune_watched(&groups);
         if listing_error.is_none() {
             self.listed_at = self.index.complete_until().map(|at| at.min(started_at));
@@ -349,7 +357,8 @@ impl<'a> Watcher<'a> {
             let (groups, listing_error) = poll_result?;
             self.metrics.pending.set(groups.len() as u64);
             if self.next_check <= started_at {
-                self.check_registration(&mut folder.journal).await?;
+                self.check_registration(&mut folder.journal, &mut folder.recognition)
+                    .await?;
                 self.next_check = started_at + CHECK_INTERVAL;
             }
             // Partially submitted scans may fail again, so retry at most one per round, after all others.
@@ -376,10 +385,17 @@ impl<'a> Watcher<'a> {
 
     fn publish_backlog(&self, folder: &Folder) {
         let now = Instant::now();
-        self.health.record_backlog(folder.backlog(now, time::now()), now);
+        let backlog = folder
+            .backlog(now, time::now())
+            .filter(|_| !folder.recognition.is_in_doubt);
+        self.health.record_backlog(backlog, now);
     }
 
-    async fn check_registration(&self, journal: &mut Journal) -> Result<Registration, Failure> {
+    async fn check_registration(
+        &self,
+        journal: &mut Journal,
+        recognition: &mut Recognition,
+    ) -> Result<Registration, Failure> {
         let name = &self.scanner.name;
         let registration = self.sender.check_registration(name).await?;
         if let lost @ 1.. = journal.bind_to_cluster(&registration)? {
@@ -387,6 +403,7 @@ impl<'a> Watcher<'a> {
                 "{name}: the cluster was restored or replaced; {lost} files are submitted again if they are still in the folder."
             ));
         }
+        recognition.set_cluster(&registration, self.sender.fence.is_frozen());
         self.health.set_cluster(&registration.cluster_id);
         Ok(registration)
     }
@@ -410,7 +427,9 @@ impl<'a> Watcher<'a> {
             _ => UploadLevel::MetadataOnly,
         };
         // If the cluster is unreachable, fail here, before reading files or counting a failed submission.
-        let registration = self.check_registration(&mut folder.journal).await?;
+        let registration = self
+            .check_registration(&mut folder.journal, &mut folder.recognition)
+            .await?;
         let (name, scanner) = (group.name(), Arc::clone(&self.scanner));
         let reading = blocking(move || prepare(&group, &scanner, level));
         let Some(prepared) = self.health.track_access(reading).await? else {

@@ -1,5 +1,6 @@
 mod device_health;
 mod file_servers;
+mod recognition;
 mod tables;
 
 use std::fs;

@@ -8,7 +8,7 @@ const DAY_MS: u64 = 86_400_000;
 const NO_SCANS: [&str; 0] = [];
 
 impl Fixture {
-    fn write(&self, name: &str, content: &str, modified_ms: u64) {
+    pub(super) fn write(&self, name: &str, content: &str, modified_ms: u64) {
         let path = self.scanner.folder.join(name);
         fs::create_dir_all(path.parent().unwrap()).unwrap();
         fs::write(&path, content).unwrap();
@@ -17,7 +17,7 @@ impl Fixture {
     }
 
     /// Marks every pending scan as delivered and returns each scan's file names, joined by spaces.
-    fn deliver_all(&mut self) -> Vec<String> {
+    pub(super) fn deliver_all(&mut self) -> Vec<String> {
         let mut scans = Vec::new();
         for group in self.poll() {
             self.folder
