@@ -8,6 +8,7 @@ use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::ledger::{DrawVerifiedLeaf, Ledger};
 use portcullis_domain::scans::FIRST_SCAN_PASS;
+use portcullis_domain::visit::Closure;
 
 use crate::attachment::{Attachment, AttachmentKind, OmissionReason};
 use crate::gateways::GatewaySignatures;
@@ -181,7 +182,12 @@ impl<'a> EntryChecker<'a> {
             {
                 note("A seized container left, and nobody had authorized its removal")
             }
-            Event::VisitClosed { cleared: false, .. } => note("A visit was closed without a release"),
+            // An identified visit only held records, which now belong to their container.
+            Event::VisitClosed {
+                ref closure,
+                cleared: false,
+                ..
+            } if *closure != Closure::Identified => note("A visit was closed without a release"),
             Event::CauseWithdrawn { .. } => {
                 note("A find or a watch list was withdrawn, along with its effect on all containers")
             }

@@ -2,6 +2,7 @@
 //! signing key.
 #![allow(clippy::unwrap_used, reason = "tests may panic")]
 
+mod closures;
 mod fixtures;
 mod forgeries;
 mod gateways;
