@@ -15,7 +15,7 @@ use super::settings::Scanner;
 const BATCH_SIZE: usize = 2000;
 
 /// Takes the catalog's changes, and records moved and old files in the journal. Returns the new files. Counts the old
-/// ones in `skipped` even if a later batch fails, because the next listing finds them known.
+/// ones in `skipped` even if the journal then fails, because the next listing finds them known.
 pub(super) fn classify(
     is_first_listing: bool,
     catalog: &mut Catalog,
@@ -32,9 +32,8 @@ pub(super) fn classify(
         if changes.is_empty() {
             return catalog.store.check().map(|()| new);
         }
-        let (new_in_batch, skipped_in_batch) = classify_batch(&changes, catalog, journal, scanner)?;
+        let new_in_batch = classify_batch(&changes, catalog, journal, scanner, skipped)?;
         new.extend(new_in_batch.into_iter().cloned());
-        *skipped += skipped_in_batch;
     }
 }
 
@@ -43,7 +42,8 @@ fn classify_batch<'a>(
     catalog: &Catalog,
     journal: &mut Journal,
     scanner: &Scanner,
-) -> Result<(Vec<&'a Entry>, usize), Failure> {
+    skipped: &mut usize,
+) -> Result<Vec<&'a Entry>, Failure> {
     let found = changes.iter().map(|(entry, arrived_ms)| (entry, *arrived_ms));
     let (unknown, known): (Vec<_>, Vec<_>) = found.partition(|(entry, _)| journal.is_new(entry));
     journal.add_move_keys(known.into_iter().map(|(entry, _)| entry))?;
@@ -70,8 +70,9 @@ fn classify_batch<'a>(
     new.extend(take_false_matches(&mut moved, catalog, journal));
     catalog.store.check()?;
     moved.extend(&old);
+    *skipped += old.len();
     journal.add_skipped_files(&moved)?;
-    Ok((new, old.len()))
+    Ok(new)
 }
 
 /// Returns whether the parent directory's mtime predates `since_ms`. Moving a directory preserves its mtime, but

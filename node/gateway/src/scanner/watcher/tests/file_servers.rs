@@ -3,6 +3,7 @@
 use std::time::UNIX_EPOCH;
 
 use super::*;
+use crate::scanner::catalog::Catalog;
 
 const DAY_MS: u64 = 86_400_000;
 const NO_SCANS: [&str; 0] = [];
@@ -251,6 +252,21 @@ fn full_state_disk_is_reported_and_neither_loses_a_scan_nor_submits_an_old_one()
         assert_eq!(fixture.folder.listed_at, listed_at);
         assert_eq!(fixture.deliver_all(), ["second.png"]);
     }
+}
+
+#[test]
+fn old_files_are_counted_although_the_disk_fills_while_they_are_recorded() {
+    let mut fixture = Fixture::new("", time::now() + DAY_MS);
+    (0..400).for_each(|nth| fixture.write(&format!("{nth}.png"), "old", nth));
+    let (listing, _) = list(&fixture.scanner.folder, 0, &[]).unwrap();
+    let (mut catalog, journal, mut skipped) = (Catalog::from(&listing), &mut fixture.folder.journal, 0);
+    journal.fill_disk();
+    let failure = arrivals::classify(false, &mut catalog, journal, &fixture.scanner, &mut skipped).unwrap_err();
+    assert!(failure.what.contains("disk is full"), "{failure}");
+    assert_eq!(skipped, 400);
+    // The next listing finds them known, and so cannot count them.
+    journal.reload_if_failed().unwrap();
+    assert!(listing.values().all(|file| !journal.is_new(file)));
 }
 
 #[test]
