@@ -456,3 +456,65 @@ fn can_defer_hit(ledger: &Ledger, case: &Inspection, hit: &ListHit) -> bool {
     let is_same_version = |logged: &ListHit| (&logged.list, logged.version) == (&hit.list, hit.version);
     selection.hits().any(is_same_version) || recovery.restored_until.millis_since(import.at) > RESCREENING_MAX_MS
 }
+
+#[cfg(test)]
+mod tests {
+    use portcullis_domain::command::{ExternalBody, TargetingCommand};
+    use portcullis_domain::evidence::Weights;
+    use portcullis_domain::id::ClusterId;
+    use portcullis_domain::manifest::Manifest;
+    use portcullis_domain::policy::{Policy, SelectionPolicy};
+    use portcullis_domain::selection::SelectionInputs;
+    use portcullis_domain::selection::draw::SecretKey;
+    use portcullis_domain::version::Version;
+    use portcullis_driver::{LedgerDriver, build};
+
+    use super::*;
+
+    const HOUR_MS: u64 = 3_600_000;
+    const DRAW_KEY: SecretKey = SecretKey([9; 32]);
+
+    #[test]
+    fn unlogged_hit_is_deferred_only_in_a_freeze_and_if_its_list_predates_the_backup_by_over_an_hour() {
+        for (list_age_ms, is_deferred) in [(HOUR_MS, false), (HOUR_MS + 1, true)] {
+            let mut driver = LedgerDriver::at_version(Version::NEWEST);
+            driver.install_lanes(Vec::new()).unwrap();
+            let policy = Policy {
+                selection: Some(SelectionPolicy::with_budget(0)),
+                ..Policy::initial()
+            };
+            driver.activate_policy(policy).unwrap();
+            driver.set_draw_key(&DRAW_KEY, Digest([6; 32])).unwrap();
+            let announcement = build::announcement("MSKU1234565".parse().unwrap(), "T1", Manifest::default());
+            let no = driver.announce(announcement).unwrap();
+            driver.record_manifest_weights(no, Weights::ZERO).unwrap();
+            driver.select(no, &DRAW_KEY, SelectionInputs::default()).unwrap();
+            let list = ListVersion {
+                name: "un".parse().unwrap(),
+                version: Digest([1; 32]),
+                record: Digest([2; 32]),
+                entries: 1,
+                max_age_days: 7,
+            };
+            let hit = ListHit {
+                list: list.name.clone(),
+                version: list.version,
+                record: Digest([3; 32]),
+                score: 930,
+                matcher: 1,
+                exact: false,
+            };
+            let import = ExternalBody::Targeting(TargetingCommand::ImportList(list));
+            driver.send_external("analyst", import).unwrap();
+            let until = driver.ledger.now().plus_millis(list_age_ms);
+            assert!(!can_defer_hit(&driver.ledger, &driver.inspection(no), &hit));
+
+            (driver.ledger, driver.now) = (driver.ledger.clone_for_restore(), until);
+            let cluster = ClusterId([0xee; 16]);
+            driver
+                .send_as_leader(ClusterCommand::RestoreFrozen { cluster, until })
+                .unwrap();
+            assert_eq!(can_defer_hit(&driver.ledger, &driver.inspection(no), &hit), is_deferred);
+        }
+    }
+}
