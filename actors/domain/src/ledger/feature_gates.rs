@@ -14,6 +14,7 @@ use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::manifest::{Announcement, Party};
 use crate::freight::routing::{ArrivalMode, BillNo};
 use crate::ledger::Ledger;
+use crate::ledger::four_eyes::ROOT;
 use crate::ledger::scans::Scanner;
 use crate::ledger::visits::VisitMatch;
 use crate::log::command::ExternalBody;
@@ -161,6 +162,11 @@ impl Ledger {
     /// Whether all lanes only observe, and nothing casts suspicion on a container that leaves without a release.
     pub(super) fn is_ordinary_exit(&self, equipment: &EquipmentId) -> bool {
         self.is_rule_active(Rule::OrdinaryExitsEndVisits) && self.is_ordinary_exit_ungated(equipment)
+    }
+
+    /// Whether `principal` is root, which has a system's name but enters exits by hand.
+    pub(super) fn is_root_resending_exits(&self, principal: &Principal) -> bool {
+        self.is_rule_active(Rule::RootResendsExits) && principal.as_str() == ROOT
     }
 
     pub(super) fn has_trial_lanes(&self) -> bool {

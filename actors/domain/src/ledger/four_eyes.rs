@@ -26,7 +26,7 @@ const ORIGIN_RETENTION_MS: u64 = 2 * PENDING_RULING_TTL_MS;
 /// Marks an origin that is an account at the identity provider.
 const PROVIDER_PREFIX: &str = "account ";
 /// The name in root's certificate after `portcullis setup`. Only the CA can issue it.
-const ROOT: &str = "system/root";
+pub(super) const ROOT: &str = "system/root";
 
 /// The origins of recent logins, and the people involved in active alarms.
 #[derive(Debug, Clone, PartialEq, Default)]

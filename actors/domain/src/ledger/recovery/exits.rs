@@ -131,7 +131,7 @@ impl Ledger {
         // reports exits as they happen. The prefix `person/` or `system/` distinguishes the two, but names have no
         // prefix if access control is off.
         let may_be_past = match principal.as_str().split_once('/') {
-            Some((kind, _)) => kind == "person",
+            Some((kind, _)) => kind == "person" || self.is_root_resending_exits(principal),
             None => !case.scans.is_empty(),
         };
         (may_be_past

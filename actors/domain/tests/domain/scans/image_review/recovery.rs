@@ -246,6 +246,19 @@ fn suspicion_raises_exit_alarm_whether_reported_before_or_after_exit() {
 }
 
 #[test]
+fn undated_exit_from_root_is_listed_without_an_alarm_from_version_7() {
+    for (version, is_listed) in [(Version::V6, false), (Version::V7, true)] {
+        let mut port = port_with_unread_image(version);
+        restore(&mut port);
+        let entry_count = entry_states(&port).len();
+        gate_out(&mut port, "system/root", None);
+        assert_eq!(entry_states(&port).len(), entry_count + usize::from(is_listed));
+        assert_eq!(has_exit_alarm(&mut port), !is_listed);
+        port.assert_consistent();
+    }
+}
+
+#[test]
 fn an_exit_during_the_freeze_raises_its_alarm_at_once() {
     for has_move_time in [true, false] {
         let mut port = port_with_unread_image(Version::V6);
