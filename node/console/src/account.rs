@@ -5,7 +5,8 @@ mod secrets;
 
 use axum::Router;
 use axum::extract::{Form, Query};
-use axum::http::Extensions;
+use axum::http::header::HOST;
+use axum::http::{Extensions, HeaderMap};
 use axum::response::{IntoResponse as _, Redirect, Response};
 use axum::routing::get;
 use maud::{Markup, html};
@@ -82,17 +83,19 @@ pub(crate) fn routes() -> Router<Backend> {
         NewRecoveryCodes,
     ];
     tasks.into_iter().fold(Router::new(), |router, task| {
-        let on_get = move |api: ApiClient, Query(query): Query<FormPairs>| show(task, api, query);
-        let on_post = move |api: ApiClient, extensions: Extensions, Form(fields): Form<FormPairs>| {
-            submit(task, api, extensions, fields)
-        };
+        let on_get =
+            move |api: ApiClient, headers: HeaderMap, Query(query): Query<FormPairs>| show(task, api, headers, query);
+        let on_post =
+            move |api: ApiClient, extensions: Extensions, headers: HeaderMap, Form(fields): Form<FormPairs>| {
+                submit(task, api, extensions, headers, fields)
+            };
         router.route(task.path(), get(on_get).post(on_post))
     })
 }
 
 /// Renders the form on the login page.
 pub(crate) fn login_form() -> Markup {
-    form(LogIn, &FormDraft::new(Vec::new()))
+    form(LogIn, &FormDraft::new(Vec::new()), "")
 }
 
 /// Renders the account section of the user's profile page.
@@ -110,7 +113,7 @@ pub(crate) fn section(name: &str, recovery_codes_left: u32) -> Markup {
     }
 }
 
-async fn show(task: AccountTask, api: ApiClient, mut query: FormPairs) -> Response {
+async fn show(task: AccountTask, api: ApiClient, headers: HeaderMap, mut query: FormPairs) -> Response {
     // Drop all other parameters. Otherwise a crafted link could preset the TOTP key.
     query.retain(|(key, _)| key == "name" || key == "invitation");
     let mut draft = FormDraft::new(query);
@@ -128,10 +131,14 @@ async fn show(task: AccountTask, api: ApiClient, mut query: FormPairs) -> Respon
             Err(status) => return refusal_page(&status, "/login"),
         }
     }
-    page(task, &draft)
+    page(task, &draft, &headers)
 }
 
-fn page(task: AccountTask, draft: &FormDraft) -> Response {
+fn page(task: AccountTask, draft: &FormDraft, headers: &HeaderMap) -> Response {
+    let host = headers
+        .get(HOST)
+        .and_then(|host| host.to_str().ok())
+        .unwrap_or_default();
     let current_url = url_with_query(
         task.path(),
         &[("invitation", draft.get("invitation")), ("name", draft.get("name"))],
@@ -139,7 +146,7 @@ fn page(task: AccountTask, draft: &FormDraft) -> Response {
     let content = html! {
         h1 { (task.title()) }
         @if let Some(problem) = &draft.error { (problem.render()) }
-        (form(task, draft))
+        (form(task, draft, host))
         @if matches!(task, ForgottenPassword | LostPhone) { p.m.gap { (say!("account-ask-for-reset")) } }
         p.s.m.gap { (say!("account-server-time", time = utc(jiff::Timestamp::now().as_millisecond().unsigned_abs()))) }
         div.tags.gap { @if task != Enrol { a href="/me" { (say!("back")) } } (language_switcher(&current_url)) }
@@ -148,7 +155,7 @@ fn page(task: AccountTask, draft: &FormDraft) -> Response {
 }
 
 /// Renders the form for `task`. Passwords and codes are never sent back to the browser.
-fn form(task: AccountTask, draft: &FormDraft) -> Markup {
+fn form(task: AccountTask, draft: &FormDraft, host: &str) -> Markup {
     let password_input = |name: &str, text: String, autocomplete_hint: &str| html! { label { span { (text) } input type="password" name=(name) autocomplete=(autocomplete_hint) required; } };
     let code_input = |name: &str, text: String| html! { label { span { (text) } input name=(name) autocomplete="one-time-code" spellcheck="false" required; } };
     html! {
@@ -169,7 +176,7 @@ fn form(task: AccountTask, draft: &FormDraft) -> Markup {
                 (password_input("repeated", say!("account-repeat-password"), "new-password"))
             }
             @if task.sets_totp_key() {
-                (secrets::key_field(draft.get("name"), draft.get("key")))
+                (secrets::key_field(draft.get("name"), host, draft.get("key")))
                 (code_input("new-code", say!("account-new-code")))
             }
             button.go { @if task == LogIn { (say!("log-in")) } @else { (say!("account-save")) } }
@@ -180,12 +187,18 @@ fn form(task: AccountTask, draft: &FormDraft) -> Markup {
     }
 }
 
-async fn submit(task: AccountTask, api: ApiClient, extensions: Extensions, fields: FormPairs) -> Response {
+async fn submit(
+    task: AccountTask,
+    api: ApiClient,
+    extensions: Extensions,
+    headers: HeaderMap,
+    fields: FormPairs,
+) -> Response {
     let (mut draft, secret, codes) = (FormDraft::new(fields), new_secret(), secrets::generate_recovery_codes());
     let result = enrol_or_authenticate(task, &api, &draft, &secret, &codes).await;
     if let Err(problem) = result {
         draft.error = Some(problem);
-        return page(task, &draft);
+        return page(task, &draft, &headers);
     }
     let cookie = session_cookie_headers(&secret, is_encrypted(&extensions));
     if task == LogIn {
@@ -277,7 +290,7 @@ mod tests {
             NewPhone,
             NewRecoveryCodes,
         ] {
-            let rendered = form(task, &draft).into_string();
+            let rendered = form(task, &draft, "localhost").into_string();
             let factors = fields[..3]
                 .iter()
                 .filter(|name| rendered.contains(&format!(" name=\"{name}\"")));
