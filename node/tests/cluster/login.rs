@@ -292,3 +292,18 @@ async fn identity_provider_login_works_in_browser_and_cli() {
     assert!(output.status.success(), "{output:?}");
     port.run_as("session", &["access", "ls"]).await.ok_json();
 }
+
+#[test]
+fn the_shipped_proxy_accepts_the_largest_documented_upload() {
+    let site = include_str!("../../../deploy/nginx/portcullis.conf");
+    let (_, setting) = site.split_once("client_max_body_size ").unwrap();
+    let proxy_mib: u32 = setting.split_once("m;").unwrap().0.parse().unwrap();
+    let words = Vec::from_iter(include_str!("../../../docs/reference/uploads.md").split_whitespace());
+    let limits = words.windows(2).filter(|pair| pair[1].starts_with("MiB"));
+    let largest_mib = limits.filter_map(|pair| pair[0].parse::<u32>().ok()).max().unwrap();
+    // The form's other fields need room too.
+    assert!(
+        proxy_mib > largest_mib,
+        "{proxy_mib} MiB for uploads of {largest_mib} MiB"
+    );
+}
