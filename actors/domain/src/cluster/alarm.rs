@@ -118,6 +118,8 @@ pub enum AlarmKey {
     Backup(BackupAlarm),
     /// Urgent alarms cannot be sent by e-mail.
     Mail,
+    /// A certificate that this node uses, or that a client presented to it, expires soon.
+    Certificate(NodeId),
 }
 
 /// The kinds of image review alarm.
@@ -240,7 +242,7 @@ canonical!(enum AlarmKey {
     19 => Partner(name),
     13 => Rollout(kind), 14 => Observing(lane), 15 => Algorithm(node),
     16 => Radiation(equipment),
-    20 => Witness(name), 32 => Revocation(node),
+    20 => Witness(name), 32 => Revocation(node), 76 => Certificate(node),
     18 => Webhook(name), 75 => Mail,
     65 => Backup(kind),
     39 => Recovery(kind),
@@ -275,6 +277,7 @@ impl AlarmKey {
             Self::Observing(_) => "observe",
             Self::Algorithm(_) => "algorithm",
             Self::Revocation(_) => "revocation",
+            Self::Certificate(_) => "certificate",
             Self::Radiation(_) => "radiation",
             Self::Witness(_) => "witness",
             Self::Webhook(_) => "webhook",
@@ -333,6 +336,7 @@ impl AlarmKey {
                 self,
                 Self::List(_)
                     | Self::Algorithm(_)
+                    | Self::Certificate(_)
                     | Self::Witness(_)
                     | Self::Partner(_)
                     | Self::Fairness
@@ -349,7 +353,7 @@ impl AlarmKey {
             Self::Account(_) => Version::V6,
             Self::Revocation(_) | Self::LostPersonal(_) => Version::V4,
             Self::Webhook(_) => Version::V3,
-            Self::Mail => Version::V7,
+            Self::Mail | Self::Certificate(_) => Version::V7,
             Self::Witness(_) => Version::V3,
             Self::Backup(_) => Version::V6,
             Self::Fairness => Version::V3,
@@ -390,7 +394,7 @@ impl fmt::Display for AlarmKey {
             Self::Lost(count) | Self::LostPersonal(count) => write!(f, "{count}"),
             Self::Security(threat) => f.write_str(threat.as_str()),
             Self::Account(user) => write!(f, "{user}"),
-            Self::Revocation(node) => write!(f, "{}", node.0),
+            Self::Revocation(node) | Self::Certificate(node) => write!(f, "{}", node.0),
             Self::Draw => f.write_str("changed"),
             Self::Fairness => f.write_str("disparity"),
             Self::Witness(name) => write!(f, "{name}"),
@@ -411,7 +415,7 @@ impl FromStr for AlarmKey {
         let invalid = || {
             let reason = "expected exit:<container>, alone:<container>, drift:<chart>, node:<id>, clock:<id>, disk:<id>, archive:<id>, \
                        lane:<id>, lost:<count>, security:<kind>, list:<name>, algorithm:<id>, observe:<lane>, rollout:canary, \
-                       backup:<kind>, mail:failed, \
+                       backup:<kind>, mail:failed, certificate:<id>, \
                        rollout:checkpoints, witness:<name>, partner:<name>, webhook:<name>, revocation:<id>, radiation:<container>, \
                        late:<container>, manifest:<container>, storage:<container>, transit:<container>, collector:<container>, \
                        scan:<container>, scanner:<name>, record:<scanner>, refused:<terminal>, undelivered:<terminal>, \
@@ -465,6 +469,7 @@ impl FromStr for AlarmKey {
             Some(("fairness", "disparity")) => Ok(Self::Fairness),
             Some(("algorithm", node)) => node.parse().map(Self::Algorithm),
             Some(("revocation", node)) => node.parse().map(Self::Revocation),
+            Some(("certificate", node)) => node.parse().map(Self::Certificate),
             Some(("observe", lane)) => lane.parse().map(Self::Observing),
             Some(("rollout", "canary")) => Ok(Self::Rollout(RolloutAlarm::Canary)),
             Some(("rollout", "checkpoints")) => Ok(Self::Rollout(RolloutAlarm::Checkpoints)),
@@ -671,6 +676,7 @@ impl Alarms {
                     | AlarmKey::Archive(_)
                     | AlarmKey::Algorithm(_)
                     | AlarmKey::Revocation(_)
+                    | AlarmKey::Certificate(_)
                     | AlarmKey::Store { .. }
             )
         };
@@ -782,6 +788,7 @@ mod tests {
             "transit:MSKU1234565",
             "collector:MSKU1234565",
             "revocation:2",
+            "certificate:2",
             "store:2:personal",
             "selection:stalled",
         ] {

@@ -48,6 +48,7 @@ impl Ledger {
         // The alarms listed below do not block a drill. Security alarms do not reduce fault tolerance, and a drill that
         // forges detector readings raises one itself. Alarms about radiation, late information, image reviews and
         // overdue containers concern the cargo rather than the cluster. Webhooks and e-mail concern another system.
+        // A certificate that expires soon still works.
         let mut blocking = self.alarms.iter().filter(|(key, _)| {
             !matches!(
                 key,
@@ -63,6 +64,7 @@ impl Ledger {
                     | AlarmKey::Storage(_)
                     | AlarmKey::Webhook(_)
                     | AlarmKey::Mail
+                    | AlarmKey::Certificate(_)
             )
         });
         if let Some((key, _)) = blocking.find(|(_, alarm)| is_open(alarm)) {

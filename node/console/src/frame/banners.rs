@@ -203,6 +203,7 @@ pub(crate) fn remedy(alarm: &pb::Alarm) -> String {
         "webhook" => say!("remedy-webhook"),
         "mail" => say!("remedy-mail"),
         "witness" => say!("remedy-witness"),
+        "certificate" => say!("remedy-certificate"),
         "revocation" => say!("remedy-revocation"),
         "algorithm" => say!("remedy-algorithm"),
         "rollout" | "observe" => say!("remedy-second-person"),

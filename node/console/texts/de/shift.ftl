@@ -283,6 +283,7 @@ remedy-list = Lesen Sie eine aktuelle Fassung der Beobachtungsliste ein.
 remedy-webhook = Verständigen Sie den Betreiber des empfangenden Systems. Es erfährt bis dahin nichts von neuen Sperren und Freigaben.
 remedy-witness = Benachrichtigen Sie die Revision. Die Kontrolle läuft weiter, aber dieser Zeuge schützt keine neuen Protokolleinträge.
 alarm-witness = Der Zeuge { $about } zeichnet das Protokoll nicht gegen.
+remedy-certificate = Die Administration bitten, das Zertifikat vor diesem Tag zu erneuern.
 remedy-revocation = Den Betrieb bitten, die aktuelle Sperrliste der CA auf diesem Knoten zu installieren.
 remedy-algorithm = Prüfen Sie den Modellserver. Container, die seinen Algorithmus benötigen, werden bis dahin angehalten.
 remedy-second-person = Lassen Sie eine zweite Person prüfen, ob das beabsichtigt war.

@@ -137,6 +137,13 @@ fn start_credentials(startup: &Startup, tasks: &Tasks) {
             [identity, consensus],
             watch_revocation_lists(identity, node, consensus, stop)
         );
+        supervise!(
+            tasks,
+            "certificate-alarm",
+            stop,
+            [identity, consensus],
+            super::certificate_alarm::watch(identity, node, consensus, stop)
+        );
     }
 }
 

@@ -2,6 +2,7 @@
 
 mod background;
 mod certificate;
+mod certificate_alarm;
 mod http_api;
 mod identity;
 mod request_timeout;

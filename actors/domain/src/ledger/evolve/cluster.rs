@@ -128,6 +128,7 @@ impl Ledger {
                     AlarmKey::Archive(node),
                     AlarmKey::Algorithm(node),
                     AlarmKey::Revocation(node),
+                    AlarmKey::Certificate(node),
                 ] {
                     self.alarms.remove(&key);
                 }
