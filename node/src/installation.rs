@@ -20,7 +20,7 @@ pub(crate) const NODE_CONFIG: &str = "node.toml";
 pub(crate) const GATEWAY_CONFIG: &str = "gateway.toml";
 pub(crate) const PARTNERS_CONFIG: &str = "partners.toml";
 pub(crate) const WEB_CERTIFICATE: &str = "web.pem";
-const SETTINGS_FILE: &str = "setup.toml";
+pub(crate) const SETTINGS_FILE: &str = "setup.toml";
 /// Sections of `node.toml` that a new node inherits. They must be the same on all nodes, and refer to no files or
 /// credentials.
 const SHARED_SECTIONS: [&str; 7] = ["clock", "costs", "lists", "liveness", "raft", "shifts", "visits"];
@@ -32,8 +32,9 @@ pub(crate) struct CertificateHolder {
     pub(crate) file: &'static str,
 }
 
+/// The certificate's name also has the node's id, which changes when the machine rejoins its cluster.
 pub(crate) const NODE_IDENTITY: CertificateHolder = CertificateHolder {
-    name: "node/1",
+    name: "node",
     file: "node.pem",
 };
 pub(crate) const GATEWAY_IDENTITY: CertificateHolder = CertificateHolder {
@@ -92,6 +93,8 @@ pub(crate) struct Settings {
     pub(crate) certificate: Option<(PathBuf, PathBuf)>,
     /// The addresses of the other nodes when `setup` last ran.
     pub(crate) peers: Vec<String>,
+    /// The node that this machine was before it rejoined, until that node has been removed.
+    pub(crate) replaces: Option<u64>,
     /// The path of the binary that last ran `setup`.
     pub(crate) program: PathBuf,
     /// Whether the data directory, policy and lane have been created. After that the operators manage them, and `setup`
@@ -192,6 +195,16 @@ pub(crate) fn shared_config_for_ca(ca_directory: &Path) -> anyhow::Result<Option
         .filter_map(|name| Some((name.to_owned(), config.remove(name)?)))
         .collect();
     Ok(Some(toml::to_string(&shared)?))
+}
+
+/// Returns the addresses of the other nodes, if `setup` wrote the node configuration `file`.
+pub(crate) fn peers_of_config(file: &Path) -> Vec<String> {
+    let installation = Installation {
+        config_dir: file.parent().unwrap_or(file).to_owned(),
+        ..Installation::system()
+    };
+    let settings = installation.load_settings().ok().flatten();
+    settings.map(|settings| settings.peers).unwrap_or_default()
 }
 
 impl Settings {

@@ -304,7 +304,15 @@ async fn check_foreign_or_unrecoverable_snapshot_is_rejected(cluster: &Cluster, 
     portcullis(&["cluster", "backup", "--data-dir", stopped_arg, "--to", backup_arg]).await;
     let address = cluster.nodes[&VICTIM].address.to_string();
     let victim = VICTIM.to_string();
-    let restore = ["cluster", "restore", "--from", backup_arg, "--data-dir", restored_arg];
+    let restore = [
+        "cluster",
+        "restore",
+        "--rehearsal",
+        "--from",
+        backup_arg,
+        "--data-dir",
+        restored_arg,
+    ];
     let identity = ["--node-id", &victim, "--address", &address, "--cluster-id", CLUSTER];
     portcullis(&[restore, identity].concat()).await;
 

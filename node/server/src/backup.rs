@@ -44,7 +44,7 @@ use tonic::transport::Endpoint;
 pub use self::personal::{MissingPersonalRecords, PersonalRecords};
 pub use self::recovery::promotion::Promotion;
 pub use self::recovery::recover;
-pub use self::restore::restore;
+pub use self::restore::{read_ledger, restore};
 pub use self::status::{
     last_off_site_ms, last_success_ms, note_erasure_blocked, note_failure, note_off_site, note_restore_test,
     note_success,

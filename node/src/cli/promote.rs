@@ -190,7 +190,7 @@ async fn ensure_members_down(addresses: Vec<String>, force: bool) -> Result<(), 
 
 /// Returns whether a probe shows a live member. A node that rejects our certificate counts as alive; another standby
 /// counts only if it can still reach a quorum.
-fn is_alive(response: &Result<v1::GetNodeStatusResponse, Status>) -> bool {
+pub(super) fn is_alive(response: &Result<v1::GetNodeStatusResponse, Status>) -> bool {
     match response {
         Ok(status) => status.has_quorum || status.node.as_ref().is_none_or(|node| node.standby.is_none()),
         Err(status) => {
@@ -204,7 +204,7 @@ fn is_alive(response: &Result<v1::GetNodeStatusResponse, Status>) -> bool {
     }
 }
 
-async fn node_status(address: &str) -> Result<v1::GetNodeStatusResponse, Status> {
+pub(super) async fn node_status(address: &str) -> Result<v1::GetNodeStatusResponse, Status> {
     call(&channel(address), &v1::GetNodeStatusRequest {}, PROBE_TIMEOUT).await
 }
 

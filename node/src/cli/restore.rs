@@ -1,6 +1,7 @@
 //! `portcullis cluster restore` and `recover`: creates the first node of a new cluster, from a backup or from a
 //! surviving node of the old cluster.
 
+mod former_cluster;
 mod undone;
 
 use std::path::{Path, PathBuf};
@@ -19,6 +20,7 @@ use super::backup::{
 };
 use super::this_node;
 use crate::failure::{Exit, Failure};
+use crate::installation::peers_of_config;
 use crate::output::Output;
 use crate::ownership::Owner;
 
@@ -42,6 +44,9 @@ pub struct RestoreArgs {
     /// ID of the new cluster; random by default.
     #[arg(long, value_name = "ID")]
     cluster_id: Option<ClusterId>,
+    /// Make a test copy, even if the backup's cluster still runs.
+    #[arg(long)]
+    rehearsal: bool,
 }
 
 /// Arguments of `portcullis cluster recover`.
@@ -101,7 +106,18 @@ pub(super) async fn restore(output: &mut Output, args: &RestoreArgs) -> Result<E
     let cluster = args.cluster_id.unwrap_or_else(|| ClusterId(rand::random()));
     args.source.require_single_cluster().await?;
     let (store, scratch) = (store_url(&args.source.from), parent_of(&data_dir));
-    let restored = match args.source.find_in_store(&scratch).await? {
+    let stored = args.source.find_in_store(&scratch).await?;
+    if !args.rehearsal {
+        let ledger = match &stored {
+            Some((store, record, work_dir)) => Box::pin(store.read_ledger(record, work_dir.path())).await,
+            None => backup::read_ledger(&args.source.from),
+        };
+        let ledger = Box::new(ledger.map_err(|error| to_failure(&error))?);
+        let mut configured = config.as_ref().map(this_node::endpoints).unwrap_or_default();
+        configured.extend(args.config.as_deref().map(peers_of_config).unwrap_or_default());
+        former_cluster::ensure_stopped(&ledger, configured).await?;
+    }
+    let restored = match stored {
         Some((store, record, work_dir)) => {
             Box::pin(store.restore(&record, work_dir.path(), &data_dir, cluster, node, &address)).await
         }
@@ -130,6 +146,13 @@ pub(super) async fn restore(output: &mut Output, args: &RestoreArgs) -> Result<E
             node.0
         )],
     };
+    if args.rehearsal {
+        next_steps.push(
+            "This is a test copy. Keep gateways and clients away from it, and never confirm its recovery: webhooks and e-mail \
+             would resume."
+                .to_owned(),
+        );
+    }
     next_steps
         .push("Roles that were revoked after the backup are valid again: check `portcullis access ls`.".to_owned());
     let suggested_config = config.is_none().then(|| {

@@ -415,9 +415,17 @@ async fn restore_and_confirm_with_two_officers(office: &mut Office, eva: &Creden
         .await
         .ok_json();
     std::fs::remove_dir_all(&data).unwrap();
-    run(&["cluster", "restore", "--config", &config, "--from", &backup])
-        .await
-        .ok_json();
+    run(&[
+        "cluster",
+        "restore",
+        "--rehearsal",
+        "--config",
+        &config,
+        "--from",
+        &backup,
+    ])
+    .await
+    .ok_json();
     office.port.nodes = vec![office.port.spawn_node(node, true)];
     let listed = eventually("the freeze lists the accounts", async || {
         let output = office.run_as(ADMINISTRATOR, "recovery show").await;

@@ -188,7 +188,7 @@ async fn losing_the_only_replica_blocks_removal_and_is_reported_and_recoverable(
         config.node.data_dir.display()
     );
     let restored = run(&format!(
-        "cluster restore --from {url} {target_flags} --cluster-id {id}"
+        "cluster restore --rehearsal --from {url} {target_flags} --cluster-id {id}"
     ))
     .await
     .ok_json();

@@ -299,6 +299,7 @@ async fn a_restored_cluster_has_the_names_and_they_expire(port: &TestSeaport, ba
     let restore = [
         "cluster",
         "restore",
+        "--rehearsal",
         "--from",
         backup,
         "--data-dir",

@@ -295,7 +295,15 @@ async fn backup_fetches_readings_from_peers_or_reports_them_missing() {
     );
     // The backup is self-contained.
     let target = data.with_extension("restored");
-    let args = ["cluster", "restore", "--node-id", "9", "--address", "127.0.0.1:7401"];
+    let args = [
+        "cluster",
+        "restore",
+        "--rehearsal",
+        "--node-id",
+        "9",
+        "--address",
+        "127.0.0.1:7401",
+    ];
     let args = [
         &args[..],
         &["--from", path_str(&backup_dir), "--data-dir", path_str(&target)],

@@ -184,7 +184,7 @@ async fn a_restore_lists_the_holds_erasures_and_webhooks_that_it_undoes() {
     let restore = async |backup: &Value, to: &str, format: &str| {
         let (id, to) = (backup["id"].as_str().unwrap(), path(to));
         run(&format!(
-            "cluster restore --from {store} --backup {id} --data-dir {to} --node-id 9 --address {address} -o {format}"
+            "cluster restore --rehearsal --from {store} --backup {id} --data-dir {to} --node-id 9 --address {address} -o {format}"
         ))
         .await
     };

@@ -3,10 +3,12 @@
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::path::Path;
+use std::sync::Arc;
 
 use anyhow::{Context as _, ensure};
 use portcullis_consensus::{Disk as _, HistoryReader, HistoryWriter, Member, StdDisk};
 use portcullis_domain::id::{ClusterId, NodeId};
+use portcullis_domain::ledger::Ledger;
 
 use super::{
     Backup, MissingPersonalRecords, access_log, copy_file, create_private_dir, is_absent_or_empty, list_dir,
@@ -53,6 +55,17 @@ impl RestoreTarget<'_> {
         // Remove a partial directory, which would look like a node that lost its data.
         write().inspect_err(|_| drop(std::fs::remove_dir_all(self.data_dir)))
     }
+}
+
+/// Returns the state in a backup directory, without verifying its log.
+///
+/// # Errors
+/// Fails if the snapshot is missing or corrupt.
+pub fn read_ledger(from: &Path) -> anyhow::Result<Ledger> {
+    // The verification names the damaged file.
+    let reader =
+        HistoryReader::open(Arc::new(StdDisk), from).or_else(|_| verify_restorable(from).map(|verified| verified.1))?;
+    Ok(reader.ledger().clone())
 }
 
 /// Restores a backup into the data directory of a new cluster's first node. The new cluster continues the backup's log.

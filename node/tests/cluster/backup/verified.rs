@@ -201,8 +201,9 @@ impl Site {
 
     async fn restore(&self, from: &str) -> Value {
         let _ = std::fs::remove_dir_all(self.path("restored"));
-        let line =
-            format!("cluster restore --from {from} --data-dir $WORK/restored --node-id 9 --address 127.0.0.1:7409");
+        let line = format!(
+            "cluster restore --rehearsal --from {from} --data-dir $WORK/restored --node-id 9 --address 127.0.0.1:7409"
+        );
         self.run(&line).await.ok_json()
     }
 

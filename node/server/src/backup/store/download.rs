@@ -9,6 +9,7 @@ use bytes::Bytes;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use portcullis_consensus::{Blocking, Disk as _, HistoryReader, ReferencedReadings, StdDisk, blob_key};
 use portcullis_domain::id::{ClusterId, Digest, InspectionNo, NodeId};
+use portcullis_domain::ledger::Ledger;
 use tempfile::TempDir;
 
 use super::backup_record::bundle_path;
@@ -73,6 +74,17 @@ impl Store {
         personal::back_up(download.personal.path(), to)?;
         write_manifest(to, &download.reader, backup.cluster.parse()?, NodeId(backup.node))?;
         Ok(download.damage)
+    }
+
+    /// Returns the state in a backup, without downloading its log. Temporary files go to `scratch`.
+    ///
+    /// # Errors
+    /// Fails if the snapshot is missing or corrupt.
+    pub async fn read_ledger(&self, backup: &BackupRecord, scratch: &Path) -> anyhow::Result<Ledger> {
+        let work = personal::private_temp_dir_in(scratch)?;
+        let snapshot = self.download_snapshot(backup).await?;
+        let reader = self.download_log(backup, snapshot, backup.bundles, work.path()).await?;
+        Ok(reader.ledger().clone())
     }
 
     /// Like [`restore`](crate::backup::restore), for a backup in this store. The download goes to `scratch`, and is not
