@@ -64,10 +64,13 @@ pub struct SetupArgs {
     /// Run until Ctrl-C, instead of installing systemd services.
     #[arg(long)]
     pub(crate) foreground: bool,
+    /// Return to the cluster as a new node, after this machine has lost its data. Name a node if setup knows of none.
+    #[arg(long, value_name = "HOST:PORT", num_args = 0.., value_delimiter = ',')]
+    pub(crate) rejoin: Option<Vec<String>>,
     /// Only renew the certificates that are due. This also happens automatically.
     #[arg(long, conflicts_with_all = [
         "address", "port", "listen", "scanner_folder", "terminal", "time_zone", "admin", "roles", "backup_to",
-        "certificate", "key", "no_certificate", "allow", "foreground", "document_folder", "scan", "office",
+        "certificate", "key", "no_certificate", "allow", "foreground", "document_folder", "scan", "office", "rejoin",
     ])]
     pub(crate) renew: bool,
 }

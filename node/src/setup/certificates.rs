@@ -10,6 +10,7 @@ use portcullis_identity::authority::{Authority, CRL_FILE};
 use portcullis_identity::web_certificate::WebCertificate;
 use portcullis_identity::{Identity, IdentityFiles};
 
+use super::configuration::node_name;
 use super::{commands, network};
 use crate::cli::SetupArgs;
 use crate::installation::{
@@ -27,7 +28,7 @@ const HOLDERS: [CertificateHolder; 5] = [
     ROOT_IDENTITY,
 ];
 const LIFETIME: Duration = Duration::from_secs(90 * 24 * 3600);
-/// Renew well ahead of the expiry warnings, which start 14 days before a certificate expires.
+/// A third of the lifetime. The nodes raise an alarm a day later.
 const RENEW_BEFORE: Duration = Duration::from_secs(30 * 24 * 3600);
 /// Kept short, because a suspended machine may wake up with expired certificates.
 const CHECK_INTERVAL: Duration = Duration::from_secs(60);
@@ -62,7 +63,8 @@ pub(super) fn check(installation: &Installation, settings: &Settings, args: &Set
     } else if settings.provisioned {
         let authority = open_ca(installation)?;
         let mut other_certificates = authority.records()?;
-        other_certificates.retain(|record| !record.revoked && HOLDERS.iter().all(|holder| holder.name != record.name));
+        let own_names = HOLDERS.map(|holder| certified_name(installation, holder));
+        other_certificates.retain(|record| !record.revoked && !own_names.contains(&record.name));
         ensure!(
             other_certificates.is_empty() || authority.permits(address) || !allowed.is_empty(),
             "--address: the CA's name constraints exclude {address}, so {} would reject this node; add --allow {address}, \
@@ -105,7 +107,7 @@ pub(super) fn install(installation: &Installation, settings: &Settings, allow: &
 }
 
 /// Renews the certificates that are due, and returns their names. Needs no running node.
-pub(super) async fn renew(installation: &Installation, settings: &Settings) -> anyhow::Result<Vec<&'static str>> {
+pub(super) async fn renew(installation: &Installation, settings: &Settings) -> anyhow::Result<Vec<String>> {
     let renewed = issue_due_certificates(installation, settings, SystemTime::now())?;
     // A node keeps warning that a client's certificate expires until it sees the renewed one. Running services keep
     // their connections and so never present it. Make one call to every node with each new certificate instead.
@@ -118,7 +120,36 @@ pub(super) async fn renew(installation: &Installation, settings: &Settings) -> a
                 .await;
         }
     }
-    Ok(renewed.iter().map(|holder| holder.name).collect())
+    Ok(renewed
+        .iter()
+        .map(|holder| certified_name(installation, *holder))
+        .collect())
+}
+
+fn certified_name(installation: &Installation, holder: CertificateHolder) -> String {
+    match holder {
+        NODE_IDENTITY => node_name(installation),
+        _ => holder.name.to_owned(),
+    }
+}
+
+/// Replaces the node's certificate with one for node `id`. The data directory must be empty.
+pub(super) fn issue_for_new_node(installation: &Installation, settings: &Settings, id: u64) -> anyhow::Result<()> {
+    let authority = open_ca(installation)?;
+    let pem = issue(&authority, &format!("node/{id}"), &node_hosts(&authority, settings))?;
+    installation.write_config(NODE_IDENTITY.file, &pem)
+}
+
+fn issue(authority: &Authority, name: &str, hosts: &[String]) -> anyhow::Result<String> {
+    let name = name.parse::<Name>().map_err(|error| anyhow!("{error}"))?;
+    Ok(authority.issue(&name, hosts, LIFETIME)?.pem)
+}
+
+fn node_hosts(authority: &Authority, settings: &Settings) -> Vec<String> {
+    let mut hosts = vec![settings.address.clone(), settings.listen.ip().to_string()];
+    hosts.dedup();
+    hosts.retain(|host| authority.permits(host));
+    hosts
 }
 
 pub(super) async fn renew_forever(installation: &Installation, settings: &Settings) {
@@ -144,13 +175,13 @@ fn issue_due_certificates(
         if holder == DOCUMENTS_IDENTITY && settings.document_folder.is_none() {
             continue;
         }
-        let mut hosts = vec![settings.address.clone(), settings.listen.ip().to_string()];
-        hosts.dedup();
-        hosts.retain(|host| holder == NODE_IDENTITY && authority.permits(host));
+        let hosts = match holder {
+            NODE_IDENTITY => node_hosts(&authority, settings),
+            _ => Vec::new(),
+        };
         let mut pem = std::fs::read_to_string(installation.config_path(holder.file)).unwrap_or_default();
         if !pem.ends_with(authority.certificate()) || !is_current(installation, holder, &hosts, now) {
-            let name = holder.name.parse::<Name>().map_err(|error| anyhow!("{error}"))?;
-            pem = authority.issue(&name, &hosts, LIFETIME)?.pem;
+            pem = issue(&authority, &certified_name(installation, holder), &hosts)?;
             renewed.push(holder);
         }
         installation.write_config(holder.file, &pem)?;
@@ -167,7 +198,9 @@ fn is_current(installation: &Installation, holder: CertificateHolder, hosts: &[S
         revoked: Some(installation.config_path(CA_DIRECTORY).join(CRL_FILE)),
         ..IdentityFiles::from_bundle(&file)
     };
-    Identity::read(files, Vec::new()).is_ok_and(|identity| !identity.is_invalid())
+    let name = certified_name(installation, holder);
+    Identity::read(files, Vec::new())
+        .is_ok_and(|identity| !identity.is_invalid() && identity.name().to_string() == name)
         && WebCertificate::read(&file, &file).is_ok_and(|leaf| {
             let validity = leaf.validity();
             validity.starts <= now && now + RENEW_BEFORE < validity.ends && hosts.iter().all(|host| leaf.covers(host))
@@ -218,6 +251,11 @@ mod tests {
         assert_eq!(due(&settings, 0), [WORKER_IDENTITY]);
         settings.address = "192.168.1.9".to_owned();
         assert_eq!(due(&settings, 0), [NODE_IDENTITY]);
+
+        issue_for_new_node(installation, &settings, 4).unwrap();
+        assert!(due(&settings, 0).is_empty());
+        assert_eq!(due(&settings, 61), HOLDERS);
+        assert_eq!(node_name(installation), "node/4");
 
         settings.address = "scan.customs.example".to_owned();
         install(installation, &settings, &[]).unwrap();

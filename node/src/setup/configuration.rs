@@ -7,8 +7,10 @@ use std::process::Command;
 
 use anyhow::{Context as _, ensure};
 use portcullis_config::NodeConfig;
+use portcullis_consensus::{StdDisk, data_folder_owner};
 use portcullis_domain::id::{ClusterId, NodeId};
 use portcullis_identity::authority::CRL_FILE;
+use portcullis_identity::read_name_and_expiry;
 use portcullis_server::backup::init_first_node;
 use toml::{Table, Value};
 
@@ -25,17 +27,28 @@ use crate::ownership::SERVICE_USER;
 pub(super) const SCANNER: &str = "scanner-1";
 
 /// Fails if the machine has a node that setup did not configure. Also fails if an installation's data is missing,
-/// because setup would replace it with an empty cluster.
-pub(super) fn check_existing(installation: &Installation, saved: Option<&Settings>) -> anyhow::Result<()> {
+/// because setup would replace it with an empty cluster, unless the machine is to rejoin the other nodes.
+pub(super) fn check_existing(
+    installation: &Installation,
+    saved: Option<&Settings>,
+    rejoin: bool,
+) -> anyhow::Result<()> {
     let (config, data) = (installation.config_path(NODE_CONFIG), data_directory(installation)?);
     ensure!(
         saved.is_some() || !config.exists() || is_packaged_default(&config),
         "{} was not written by setup; edit it by hand, or move it away first",
         config.display()
     );
+    let is_lost = saved.is_some_and(|saved| saved.provisioned) && is_empty(&data);
     ensure!(
-        saved.is_none_or(|saved| !saved.provisioned) || !is_empty(&data),
-        "{} holds no cluster; mount its disk, or restore a backup with `portcullis cluster restore --config {} --from URL`",
+        is_lost || !rejoin,
+        "--rejoin: it is for an installation that has lost its data in {}; run setup without it",
+        data.display()
+    );
+    ensure!(
+        !is_lost || rejoin,
+        "{} holds no cluster; mount its disk. If the data is lost and other nodes still run, add --rejoin. Otherwise \
+         restore a backup with `portcullis cluster restore --config {} --from URL`",
         data.display(),
         config.display()
     );
@@ -66,6 +79,22 @@ fn data_directory(installation: &Installation) -> anyhow::Result<PathBuf> {
         || installation.data_dir.clone(),
         |path| installation.config_dir.join(path),
     ))
+}
+
+/// Returns the id of this machine's node: that of its data, or else that of its certificate. The first node has id 1.
+pub(super) fn node_id(installation: &Installation) -> NodeId {
+    let data = data_directory(installation).ok();
+    let owner = data.and_then(|data| data_folder_owner(&StdDisk, &data));
+    let certified = || {
+        let (name, _) = read_name_and_expiry(&installation.config_path(NODE_IDENTITY.file)).ok()?;
+        name.node()
+    };
+    owner.map(|(_, node)| node).or_else(certified).unwrap_or(NodeId(1))
+}
+
+/// Returns the name in the certificate of this machine's node, such as `node/1`.
+pub(super) fn node_name(installation: &Installation) -> String {
+    format!("node/{}", node_id(installation).0)
 }
 
 /// Creates a directory with `mode`, regardless of the umask. An existing directory keeps its mode.
@@ -166,10 +195,14 @@ pub(super) fn write(installation: &Installation, settings: &Settings, use_system
     let text = |text: &str| Some(Value::from(text));
     let (data, listen) = (data_directory(installation)?, settings.listen.to_string());
     let web = path(&installation.config_path(WEB_CERTIFICATE)).filter(|_| settings.certificate.is_some());
+    let join = match settings.replaces {
+        Some(_) => settings.peers.clone(),
+        None => vec![listen.clone()],
+    };
     let mut keys = vec![
         ("node.data_dir", path(&data)),
         ("node.listen", text(&listen)),
-        ("cluster.join", Some(Value::from(vec![listen.as_str()]))),
+        ("cluster.join", Some(Value::from(join))),
         ("clock.time_zone", text(&settings.time_zone)),
         ("tls.certificate", path(&installation.config_path(NODE_IDENTITY.file))),
         ("tls.revoked", path(&installation.config_path(CRL_FILE))),
@@ -192,7 +225,9 @@ pub(super) fn write(installation: &Installation, settings: &Settings, use_system
     update_config(installation, GATEWAY_CONFIG, keys)?;
     write_gateway_environment(installation, settings)?;
 
-    if is_empty(&data) {
+    if settings.replaces.is_some() {
+        create_directory(&data, 0o700)?;
+    } else if is_empty(&data) {
         // Renamed when complete, so that an interruption leaves no partial cluster.
         let staged = data.with_extension("setup");
         let _ = std::fs::remove_dir_all(&staged);
@@ -221,27 +256,30 @@ pub(super) fn write_gateway_environment(installation: &Installation, settings: &
     Ok(())
 }
 
-/// Sets or removes dotted keys, and keeps all others. Rewriting the file drops its comments, so the previous file is
-/// kept as `NAME.old`.
+/// Sets or removes dotted keys, and keeps all others.
 pub(super) fn update_config(
     installation: &Installation,
     name: &str,
     keys: Vec<(&str, Option<Value>)>,
 ) -> anyhow::Result<()> {
-    let before = read_config(installation, name)?;
-    let mut table = before.clone();
+    let mut table = read_config(installation, name)?;
     for (key, value) in keys {
         set_dotted_key(&mut table, key, value)
             .with_context(|| format!("{name}: {key} is not in a table; correct the file"))?;
     }
+    replace_config(installation, name, &table)
+}
+
+/// Rewriting a file drops its comments, so a changed file is kept as `NAME.old`.
+pub(super) fn replace_config(installation: &Installation, name: &str, table: &Table) -> anyhow::Result<()> {
     let previous = std::fs::read_to_string(installation.config_path(name)).unwrap_or_default();
-    if table == before {
+    if *table == read_config(installation, name)? {
         return installation.write_config(name, &previous);
     }
     if !previous.is_empty() {
         installation.write_config(&format!("{name}.old"), &previous)?;
     }
-    installation.write_config(name, &toml::to_string(&table)?)
+    installation.write_config(name, &toml::to_string(table)?)
 }
 
 fn set_dotted_key(table: &mut Table, key: &str, value: Option<Value>) -> Option<()> {

@@ -10,6 +10,8 @@ pub(crate) mod foreground;
 mod network;
 mod provision;
 mod questions;
+mod rejoin;
+mod relocation;
 mod summary;
 mod systemd;
 pub(crate) mod token;
@@ -34,7 +36,12 @@ pub(crate) async fn run(global: &GlobalOptions, args: &SetupArgs) -> anyhow::Res
         "--endpoint: setup configures this machine; use --address and --port"
     );
     let installation = &match &args.dir {
-        Some(dir) => Installation::in_directory(&std::path::absolute(dir).context("--dir")?),
+        Some(dir) => {
+            let dir = std::path::absolute(dir).context("--dir")?;
+            let installation = Installation::in_directory(&dir);
+            relocation::adapt(&installation, &dir)?;
+            installation
+        }
         None if rustix::process::geteuid().is_root() => Installation::system(),
         None => bail!("installing services needs root; use sudo, or keep everything in one directory with --dir DIR"),
     };
@@ -55,7 +62,7 @@ pub(crate) async fn run(global: &GlobalOptions, args: &SetupArgs) -> anyhow::Res
     if has_systemd && args.foreground {
         systemd::check_stopped()?;
     }
-    configuration::check_existing(installation, saved.as_ref())?;
+    configuration::check_existing(installation, saved.as_ref(), args.rejoin.is_some())?;
     let mut settings = questions::resolve(args, installation, saved.as_ref())?;
     let previous_folder = saved.as_ref().and_then(|saved| saved.document_folder.as_deref());
     document_folder::check(installation, &settings, previous_folder)?;
@@ -79,6 +86,9 @@ pub(crate) async fn run(global: &GlobalOptions, args: &SetupArgs) -> anyhow::Res
     }
     installation.save_settings(&settings)?;
     certificates::install(installation, &settings, &args.allow)?;
+    if let Some(members) = &args.rejoin {
+        Box::pin(rejoin::begin(installation, &mut settings, members)).await?;
+    }
     configuration::write(installation, &settings, use_systemd)?;
     document_folder::configure(installation, &settings)?;
     if use_systemd {
@@ -98,6 +108,7 @@ pub(crate) async fn run(global: &GlobalOptions, args: &SetupArgs) -> anyhow::Res
         systemd::start_clients(&settings)?;
     }
     provision_result.context("setup is incomplete; see `journalctl -u portcullis`, and run it again")?;
+    Box::pin(rejoin::finish(installation, &mut settings)).await?;
     let link = provision::invite_administrator(installation, &mut settings).await?;
     summary::print(global, args, installation, &settings, link.as_deref())
 }
@@ -122,6 +133,9 @@ async fn run_in_foreground(
         children.start(installation, &settings, WORKER_IDENTITY);
         if settings.document_folder.is_some() {
             children.start(installation, &settings, DOCUMENTS_IDENTITY);
+        }
+        if let Err(error) = Box::pin(rejoin::finish(installation, &mut settings)).await {
+            print_stderr(format!("Warning: {error:#}"));
         }
         match provision::invite_administrator(installation, &mut settings).await {
             Ok(link) => summary::print(global, args, installation, &settings, link.as_deref())?,

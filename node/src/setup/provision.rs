@@ -6,7 +6,7 @@ use anyhow::Context as _;
 use serde_json::Value;
 
 use super::commands::{self, RootShell};
-use super::configuration::{SCANNER, chown_to_service_user, write_gateway_environment};
+use super::configuration::{SCANNER, chown_to_service_user, node_id, write_gateway_environment};
 use crate::installation::{
     DOCUMENTS_IDENTITY, GATEWAY_CONFIG, GATEWAY_IDENTITY, Installation, ROOT_IDENTITY, Settings, WORKER_IDENTITY,
 };
@@ -53,13 +53,11 @@ pub(super) async fn run(installation: &Installation, settings: &mut Settings) ->
     if let Some(name) = &settings.pending_office {
         shell.run("cluster set-office", &[&format!("--name={name}")]).await?;
     }
-    // Ignore the exit code: `status` fails while a node is down, but still lists the members.
-    let mut status = commands::command_as(installation, settings, ROOT_IDENTITY);
-    let status = Box::pin(status.args(["status", "--output=json"]).output()).await?;
-    if let Ok(status) = serde_json::from_slice::<Value>(&status.stdout) {
+    if let Some(status) = cluster_status(installation, settings).await? {
+        let own_ids = [Some(node_id(installation).0), settings.replaces];
         let others = array_items(&status["nodes"])
             .iter()
-            .filter(|node| node["id"] != 1 && node["standby"].is_null());
+            .filter(|node| !own_ids.contains(&node["id"].as_u64()) && node["standby"].is_null());
         settings.peers = others
             .filter_map(|node| node["address"].as_str().map(str::to_owned))
             .collect();
@@ -70,7 +68,16 @@ pub(super) async fn run(installation: &Installation, settings: &mut Settings) ->
     installation.save_settings(settings)
 }
 
-fn array_items(list: &Value) -> &[Value] {
+/// Returns the output of `status`, or `None` if no node responds.
+pub(super) async fn cluster_status(installation: &Installation, settings: &Settings) -> anyhow::Result<Option<Value>> {
+    // Ignore the exit code: `status` fails while a node is down, but still lists the members.
+    let mut command = commands::command_as(installation, settings, ROOT_IDENTITY);
+    let output = Box::pin(command.args(["status", "--output=json"]).output()).await?;
+    let status = serde_json::from_slice::<Value>(&output.stdout).ok();
+    Ok(status.filter(|status| status["nodes"].is_array()))
+}
+
+pub(super) fn array_items(list: &Value) -> &[Value] {
     list.as_array().map_or(&[], Vec::as_slice)
 }
 

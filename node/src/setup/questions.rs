@@ -151,6 +151,7 @@ pub(super) fn resolve(
                 .and_then(|saved| saved.certificate.clone()),
         },
         peers: saved.map(|saved| saved.peers.clone()).unwrap_or_default(),
+        replaces: saved.and_then(|saved| saved.replaces),
         program: std::env::current_exe().context("finding this program")?,
         provisioned: saved.is_some_and(|saved| saved.provisioned),
         address,

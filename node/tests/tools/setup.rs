@@ -370,7 +370,7 @@ async fn document_folder_imports_every_format_and_writes_responses() {
 
 #[tokio::test]
 #[ignore = "slow: setup"]
-async fn the_installation_grows_to_three_nodes() {
+async fn the_installation_grows_to_three_nodes_and_rejoins_them_after_losing_its_disk() {
     let mut site = Installation::new();
     let setup = site.setup("--address 127.0.0.1 --time-zone Africa/Accra").await;
     let mut nodes = Vec::new();
@@ -393,6 +393,98 @@ async fn the_installation_grows_to_three_nodes() {
         nodes.len() + 1
     );
     site.scan().await;
+    site.run("cluster backup --data-dir site/data --to saved").await;
+    let refusal = site.try_run("setup --dir site --rejoin").await.unwrap_err();
+    assert!(refusal.contains("run setup without it"), "{refusal}");
+    site.wait_for("status", |status| status["health"] == "healthy").await;
+    stop(setup).await;
+
+    std::fs::remove_dir_all(site.path("site/data")).unwrap();
+    site.run("cluster wait --node 2 --timeout 1m").await;
+    site.run(&format!("pki issue --dir {CA_DIR} person ben --days 1")).await;
+    site.wait_for("access grant person/ben officer --reason test", |_| true)
+        .await;
+    site.wait_for("--identity person-ben.pem hold place CSQU3054383 --reason tip", |_| {
+        true
+    })
+    .await;
+    let advice = site.try_run("setup --dir site").await.unwrap_err();
+    assert!(advice.contains("add --rejoin"), "{advice}");
+    let restore = "cluster restore --config site/config/node.toml --from saved";
+    let refusal = site.try_run(restore).await.unwrap_err();
+    assert!(
+        refusal.contains("still responds") && refusal.contains("--rejoin"),
+        "{refusal}"
+    );
+    assert!(!site.path("site/data").exists());
+    site.run(&format!("{restore} --rehearsal")).await;
+    std::fs::remove_dir_all(site.path("site/data")).unwrap();
+
+    let setup = site.setup("--rejoin").await;
+    site.wait_for("status", |status| {
+        let ids = status["nodes"].as_array().unwrap().iter().map(|node| &node["id"]);
+        status["health"] == "healthy" && ids.eq([2, 3, 4].map(Value::from).iter())
+    })
+    .await;
+    let holds = site.run("--identity person-ben.pem hold ls").await;
+    assert!(holds.to_string().contains("CSQU3054383"), "{holds}");
+    site.browse(CA_DIR, "127.0.0.1", "/healthz").await.unwrap();
+    stop(setup).await;
+
+    // Renewal keeps the new id.
+    site.reissue_certificates(Duration::ZERO);
+    assert_eq!(site.run("setup --dir site --renew").await["renewed"][0], "node/4");
+    let setup = site.setup("").await;
+    site.wait_for("status", |status| status["health"] == "healthy").await;
+    stop(setup).await;
+}
+
+#[tokio::test]
+#[ignore = "slow: setup"]
+async fn an_office_can_be_moved_and_its_copy_leaves_it_unchanged() {
+    let mut original = Installation::new();
+    stop(original.setup("--address 127.0.0.1 --backup-to nas").await).await;
+    let mut copy = Installation::new();
+    let mut command = Command::new("cp");
+    let copied = command.arg("-a").arg(original.path("site")).arg(copy.path("site"));
+    assert!(copied.status().await.unwrap().success());
+
+    let (in_original, in_copy) = (original.setup("").await, copy.setup("").await);
+    assert!(copy.summary["backup_to"].as_str().unwrap().ends_with("/site/backups"));
+    assert!(original.summary["backup_to"].as_str().unwrap().ends_with("/nas"));
+    copy.scan().await;
+    assert_eq!(original.run("scanner ls").await["scanners"][0]["scans_last_day"], 0);
+    stop(in_original).await;
+    stop(in_copy).await;
+
+    let mut moved = Installation::new();
+    std::fs::rename(copy.path("site"), moved.path("site")).unwrap();
+    let setup = moved.setup("").await;
+    assert_eq!(moved.run("scanner ls").await["scanners"][0]["scans_last_day"], 1);
+    assert!(!copy.path("site").exists());
+    stop(setup).await;
+}
+
+#[tokio::test]
+#[ignore = "slow: setup"]
+async fn a_certificate_near_its_expiry_raises_an_alarm_until_it_is_renewed() {
+    let mut site = Installation::new();
+    let setup = site.setup("--address 127.0.0.1").await;
+    // Certificates are backdated by five minutes, so this one is in its last third.
+    let ca = Authority::open(&site.path(CA_DIR)).unwrap();
+    let issued = ca.issue(&"system/tos-1".parse().unwrap(), &[], Duration::from_secs(120));
+    replace_secret(&site.path("tos.pem"), &issued.unwrap().pem).unwrap();
+    site.run("--identity tos.pem whoami").await;
+    let listed = site
+        .wait_for("alarm ls", |listed| listed.to_string().contains("certificate:1"))
+        .await;
+    assert!(listed.to_string().contains("system/tos-1 expires on"), "{listed}");
+
+    site.run("alarm ack certificate:1 --reason renewing").await;
+    site.run(&format!("pki renew --dir {CA_DIR} tos.pem --days 90")).await;
+    site.run("--identity tos.pem whoami").await;
+    site.wait_for("alarm ls", |listed| !listed.to_string().contains("certificate:1"))
+        .await;
     stop(setup).await;
 }
 
