@@ -23,6 +23,11 @@ use crate::output::{Output, print_stderr};
 /// By default, an alarm is raised after 4 hours without a scan. `--quiet` overrides this.
 const DEFAULT_IDLE_ALARM_MS: u64 = 4 * 3600 * 1000;
 
+const NO_FOLDER_ADVICE: &str = "\
+no folder: the gateway cannot read the folder, or finds no recent scan in it.
+Mount the share, and see the gateway's log. After a restore, if the folder is
+right, officers check its scans and accept its entry in `recovery show`.";
+
 /// Arguments of `portcullis scanner`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct ScannerArgs {
@@ -360,7 +365,12 @@ fn render_scanners(response: &v1::ListScannersResponse, layout: Layout) -> Strin
         Column::main("LANE"),
         Column::extra("KIND"),
     ];
-    layout.table(&columns, response.scanners.iter().map(row).collect())
+    let table = layout.table(&columns, response.scanners.iter().map(row).collect());
+    let mut states = response.scanners.iter().map(|scanner| scanner.state());
+    match !layout.is_csv() && states.any(|state| state == v1::ScannerState::FolderUnreadable) {
+        true => format!("{}\n\n{NO_FOLDER_ADVICE}", table.trim_end()),
+        false => table,
+    }
 }
 
 async fn show(cluster: &Cluster, output: &mut Output, inspection: &str, to: Option<PathBuf>) -> Result<Exit, Failure> {
