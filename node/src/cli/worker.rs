@@ -1,10 +1,11 @@
-//! `portcullis worker`: claims jobs, runs them one at a time, and requests the nightly backup (`docs/adr/jobs.md`).
+//! `portcullis worker`: claims and runs jobs, and requests backups every night and after changes (`docs/adr/jobs.md`).
 
 mod child;
 mod schedule;
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use portcullis_client::signal::shutdown_signal;
@@ -22,10 +23,12 @@ use super::backup::{self, jobs::fetch_jobs};
 use super::request::{RequestOptions, build_context, to_proto_context};
 use super::{GlobalOptions, files, policy, this_node};
 use crate::client::Cluster;
+use crate::duration::parse_duration;
 use crate::failure::{Exit, FailedWriteOutcome, Failure};
 use crate::output::print_stderr;
 
 const DEFAULT_CONFIG: &str = "/etc/portcullis/node.toml";
+const DEFAULT_BACKUP_INTERVAL: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// Denied calls count towards a security alarm, so they are retried slowly.
 const DENIED_RETRY_INTERVAL: Duration = Duration::from_secs(60);
@@ -33,6 +36,8 @@ const PROGRESS_INTERVAL: Duration = Duration::from_secs(6);
 /// Interval for resending unchanged progress, which renews the job's lease.
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(55);
 const JOB_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
+/// How long a stopping worker waits for a running backup, so that an ordinary restart raises no alarm.
+const BACKUP_STOP_GRACE: Duration = Duration::from_secs(5);
 /// Attempts to deliver a result while the cluster is unavailable.
 const DELIVERY_ATTEMPTS: u32 = 60;
 
@@ -55,6 +60,9 @@ pub struct WorkerArgs {
     /// Time of the nightly backup, or `never`. A missed backup runs immediately.
     #[arg(long, value_name = "HH:MM", default_value = "02:30")]
     backup_at: String,
+    /// Minimum pause between the backups that follow changes, or `never` [default: 1m, or never with --backup-at never].
+    #[arg(long, value_name = "TIME")]
+    backup_interval: Option<String>,
     /// Time zone for --backup-at, such as Europe/Berlin; by default taken from --config, or UTC.
     #[arg(long, value_name = "TZ")]
     time_zone: Option<String>,
@@ -63,7 +71,26 @@ pub struct WorkerArgs {
     keep_days: u32,
 }
 
+/// The jobs that a [`Worker`] runs, one at a time. The process has a worker for each queue, so that training does not
+/// delay backups.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Queue {
+    /// Includes test restores, because a concurrent backup could prune the one under test.
+    Backups,
+    Training,
+}
+
+impl Queue {
+    fn for_kind(kind: v1::JobKind) -> Self {
+        match kind {
+            v1::JobKind::Training => Self::Training,
+            _ => Self::Backups,
+        }
+    }
+}
+
 struct Worker {
+    queue: Queue,
     global: GlobalOptions,
     cluster: Cluster,
     options: RequestOptions,
@@ -75,6 +102,12 @@ struct Worker {
     /// Temporary directory that exists only while a job runs.
     scratch_dir: PathBuf,
     nightly: Option<DailyTime>,
+    /// `None` if changes trigger no backup.
+    backup_interval: Option<Duration>,
+    /// Number of log entries that this worker has written. They do not count as changes.
+    own_entries: AtomicU64,
+    /// Number of other log entries when this worker's last successful backup began.
+    backed_up_changes: Option<u64>,
     /// Port time of the first successful poll.
     started_ms: Option<u64>,
     stop: CancellationToken,
@@ -82,27 +115,28 @@ struct Worker {
 
 pub(super) async fn run(global: &GlobalOptions, args: &WorkerArgs) -> Result<Exit, Failure> {
     backup::set_private_umask();
-    let mut worker = Worker::new(global, args)?;
+    let stop = CancellationToken::new();
+    let mut backups = Worker::new(global, args, Queue::Backups, stop.clone())?;
+    let mut training = Worker::new(global, args, Queue::Training, stop.clone())?;
     let _lock = lock_work_dir(&args.work_dir)?;
-    let (signal, stop) = (shutdown_signal(), worker.stop.clone());
+    let signal = shutdown_signal();
     tokio::spawn(async move {
         signal.await;
         stop.cancel();
     });
-    print_stderr(format!("Waiting for jobs. Backups go to {}.", worker.store_url));
-    let mut last_error = None;
-    while !worker.stop.is_cancelled() {
-        let failure = Box::pin(worker.poll()).await.err();
-        let denied = failure.as_ref().is_some_and(|failure| failure.exit == Exit::Denied);
-        let error = failure.map(|failure| failure.to_string());
-        if let Some(message) = error.as_ref().filter(|_| error != last_error) {
-            print_stderr(message);
-        }
-        last_error = error;
-        let pause = if denied { DENIED_RETRY_INTERVAL } else { POLL_INTERVAL };
-        _ = tokio::time::timeout(pause, worker.stop.cancelled()).await;
-    }
+    print_stderr(format!("Waiting for jobs. Backups go to {}.", backups.store_url));
+    futures::future::join(Box::pin(backups.serve()), Box::pin(training.serve())).await;
     Ok(Exit::Ok)
+}
+
+fn parse_backup_interval(text: Option<&str>, is_nightly: bool) -> Result<Option<Duration>, Failure> {
+    match text {
+        None => Ok(is_nightly.then_some(DEFAULT_BACKUP_INTERVAL)),
+        Some("never") => Ok(None),
+        Some(text) => parse_duration(text)
+            .map(Some)
+            .map_err(|reason| Failure::usage("--backup-interval", format!("{reason}, or `never`"))),
+    }
 }
 
 fn directory_failure(path: &Path, error: &std::io::Error) -> Failure {
@@ -133,7 +167,7 @@ fn store_url(destination: &Path) -> Result<String, Failure> {
 }
 
 impl Worker {
-    fn new(global: &GlobalOptions, args: &WorkerArgs) -> Result<Self, Failure> {
+    fn new(global: &GlobalOptions, args: &WorkerArgs, queue: Queue, stop: CancellationToken) -> Result<Self, Failure> {
         let mut global = global.clone();
         let (data_dir, node_zone) = match &args.data_dir {
             Some(data_dir) => (data_dir.clone(), "UTC".to_owned()),
@@ -161,6 +195,7 @@ impl Worker {
         let work_dir =
             std::path::absolute(&args.work_dir).map_err(|error| directory_failure(&args.work_dir, &error))?;
         Ok(Self {
+            queue,
             cluster: global.cluster()?,
             global,
             options: RequestOptions {
@@ -173,11 +208,40 @@ impl Worker {
             data_dir,
             store_url: store_url(&args.backup_to)?,
             keep_days: args.keep_days,
-            scratch_dir: work_dir.join("portcullis-job"),
+            scratch_dir: work_dir.join(match queue {
+                Queue::Backups => "portcullis-job",
+                Queue::Training => "portcullis-training",
+            }),
+            backup_interval: parse_backup_interval(args.backup_interval.as_deref(), nightly.is_some())?,
             nightly,
+            own_entries: AtomicU64::new(0),
+            backed_up_changes: None,
             started_ms: None,
-            stop: CancellationToken::new(),
+            stop,
         })
+    }
+
+    /// Polls for jobs until the worker is stopped.
+    async fn serve(&mut self) {
+        let mut last_error = None;
+        while !self.stop.is_cancelled() {
+            let failure = Box::pin(self.poll()).await.err();
+            let denied = failure.as_ref().is_some_and(|failure| failure.exit == Exit::Denied);
+            let error = failure.map(|failure| failure.to_string());
+            if let Some(message) = error.as_ref().filter(|_| error != last_error) {
+                print_stderr(message);
+            }
+            last_error = error;
+            let pause = if denied { DENIED_RETRY_INTERVAL } else { POLL_INTERVAL };
+            _ = tokio::time::timeout(pause, self.stop.cancelled()).await;
+        }
+    }
+
+    /// Counts the log entry of one of this worker's writes. An entry that is missed only causes one more backup.
+    fn count_own_entry(&self, applied: Option<&v1::Applied>) {
+        if applied.is_some_and(|applied| applied.entry.is_some()) {
+            self.own_entries.fetch_add(1, Ordering::Relaxed);
+        }
     }
 
     fn context(&self) -> Result<Option<v1::RequestContext>, Failure> {
@@ -187,31 +251,54 @@ impl Worker {
     /// Runs the oldest queued job. If there is none, requests the scheduled job that is due, if any.
     async fn poll(&mut self) -> Result<(), Failure> {
         let jobs = fetch_jobs(&self.cluster).await?;
+        let is_waiting =
+            |job: &&v1::Job| job.state() == v1::JobState::Queued && Queue::for_kind(job.kind()) == self.queue;
+        let queued = jobs.jobs.iter().rfind(is_waiting);
+        if self.queue == Queue::Training {
+            if let Some(job) = queued {
+                Box::pin(self.run_job(job)).await?;
+            }
+            return Ok(());
+        }
+        let log_size = jobs.read_point.as_ref().map_or(0, |read_point| read_point.log_size);
+        // A restored cluster can have a shorter log, so the count is only compared for equality.
+        let changes = log_size.wrapping_sub(self.own_entries.load(Ordering::Relaxed));
         let nightly = self.nightly.is_some();
         // A worker may enable the nightly schedule on any poll, but disables it only on its first poll. Otherwise, two
         // workers with different `--backup-at` options would keep toggling it.
         if jobs.nightly_backup != nightly && (nightly || self.started_ms.is_none()) {
             let context = self.context()?;
-            self.cluster
-                .call(&v1::SetBackupScheduleRequest { context, nightly })
-                .await?;
+            let request = v1::SetBackupScheduleRequest { context, nightly };
+            let response = self.cluster.call(&request).await?;
+            self.count_own_entry(response.applied.as_ref());
         }
         let started_ms = *self.started_ms.get_or_insert(jobs.now_ms);
-        if let Some(job) = jobs.jobs.iter().rfind(|job| job.state() == v1::JobState::Queued) {
-            return Box::pin(self.run_job(job)).await;
+        if let Some(job) = queued {
+            let succeeded = Box::pin(self.run_job(job)).await?;
+            if succeeded && job.kind() == v1::JobKind::Backup {
+                self.backed_up_changes = Some(changes);
+            }
+            return Ok(());
         }
         let scheduled_ms = self.nightly.as_ref().and_then(|daily| daily.latest_ms(jobs.now_ms));
-        if let Some(kind) = scheduled_ms.and_then(|scheduled_ms| schedule::due_job(&jobs, scheduled_ms, started_ms)) {
+        let scheduled = scheduled_ms.and_then(|scheduled_ms| schedule::due_job(&jobs, scheduled_ms, started_ms));
+        let is_change_due = self.backed_up_changes != Some(changes)
+            && self
+                .backup_interval
+                .is_some_and(|interval| schedule::may_back_up_change(&jobs, interval, started_ms));
+        if let Some(kind) = scheduled.or(is_change_due.then_some(v1::JobKind::Backup)) {
             let request = v1::RequestBackupRequest {
                 context: self.context()?,
                 test_restore: kind == v1::JobKind::TestRestore,
             };
-            self.cluster.call(&request).await?;
+            let response = self.cluster.call(&request).await?;
+            self.count_own_entry(response.applied.as_ref());
         }
         Ok(())
     }
 
-    async fn run_job(&self, job: &v1::Job) -> Result<(), Failure> {
+    /// Claims and runs a job, and reports its result. Returns whether it succeeded.
+    async fn run_job(&self, job: &v1::Job) -> Result<bool, Failure> {
         self.update_job(job.id, Update::Claim(true)).await?;
         print_stderr(format!(
             "Job {} started: {}.",
@@ -219,12 +306,18 @@ impl Worker {
             backup::jobs::kind_name(job.kind())
         ));
         let (progress, latest_progress) = watch::channel(Progress::default());
+        let stopped = async {
+            self.stop.cancelled().await;
+            if job.kind() == v1::JobKind::Backup {
+                sleep(BACKUP_STOP_GRACE).await;
+            }
+        };
         // Dropping `execute` kills the child process.
         let outcome = tokio::select! {
             outcome = Box::pin(self.execute(job, &progress)) => Some(outcome),
             () = Box::pin(self.report_progress_until_ended(job.id, &latest_progress)) => None,
             () = sleep(JOB_TIMEOUT) => Some(Err(Failure::new(Exit::Error, "it did not finish within 24 hours"))),
-            () = self.stop.cancelled() => Some(Err(Failure::new(Exit::Error, "the worker was stopped"))),
+            () = stopped => Some(Err(Failure::new(Exit::Error, "the worker was stopped"))),
         };
         _ = fs::remove_dir_all(&self.scratch_dir);
         let delivered = match outcome {
@@ -232,9 +325,10 @@ impl Worker {
             Some(Err(failure)) => Err(failure),
             None => {
                 print_stderr(format!("Job {} was cancelled.", job.id));
-                return Ok(());
+                return Ok(false);
             }
         };
+        let succeeded = delivered.is_ok();
         match delivered {
             Ok(()) => print_stderr(format!("Job {} succeeded.", job.id)),
             Err(failure) => {
@@ -243,7 +337,7 @@ impl Worker {
                 self.update_job(job.id, Update::Failure(cause)).await?;
             }
         }
-        Ok(())
+        Ok(succeeded)
     }
 
     async fn update_job(&self, job: u64, update: Update) -> Result<(), Failure> {
@@ -252,7 +346,9 @@ impl Worker {
             job,
             update: Some(update),
         };
-        self.retry(async || self.cluster.call(&request).await.map(drop)).await
+        let response = self.retry(async || self.cluster.call(&request).await).await?;
+        self.count_own_entry(response.applied.as_ref());
+        Ok(())
     }
 
     /// Retries an idempotent write while the cluster is unavailable.
@@ -359,5 +455,23 @@ impl Worker {
             command.arg("--identity").arg(identity);
         }
         Ok(command)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn backups_after_changes_are_on_by_default_only_with_nightly_backups() {
+        let seconds = |text, is_nightly| {
+            let interval = parse_backup_interval(text, is_nightly).ok()?;
+            Some(interval.map(|interval| interval.as_secs()))
+        };
+        assert_eq!(seconds(None, true), Some(Some(60)));
+        assert_eq!(seconds(None, false), Some(None));
+        assert_eq!(seconds(Some("never"), true), Some(None));
+        assert_eq!(seconds(Some("5m"), false), Some(Some(300)));
+        assert_eq!(seconds(Some("0"), true), None);
     }
 }

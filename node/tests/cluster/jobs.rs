@@ -10,6 +10,7 @@ use crate::support::{eventually, portcullis, portcullis_process};
 use crate::tls_cluster::{TestSeaport, assert_denied};
 
 const TRAINING_TIMEOUT: Duration = Duration::from_secs(180);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(150);
 const POLICY: &str = concat!(
     env!("CARGO_MANIFEST_DIR"),
     "/../cluster-config/policies/x-ray-only.toml"
@@ -78,20 +79,17 @@ async fn scan_a_sample_site(port: &TestSeaport) {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "slow: jobs"]
-async fn a_worker_backs_up_and_trains_and_only_a_person_activates() {
-    if !has_program("curl").await {
-        return;
-    }
-    let port = TestSeaport::launch().await;
+/// Starts a worker on node 1 that backs up to the directory `backup disk`, and lets Ana request its jobs.
+async fn start_worker(port: &TestSeaport, backup_interval: &str) -> tokio::process::Child {
     port.issue_certificate(&port.path("pki"), "system", "worker").await;
     port.grant("system/worker", "worker", &[]).await;
     for role in ["analyst", "operator"] {
         port.grant("person/ana", role, &[]).await;
     }
     let mut command = portcullis_process();
-    command.arg("worker").kill_on_drop(true);
+    command
+        .args(["worker", "--backup-interval", backup_interval])
+        .kill_on_drop(true);
     for (flag, name) in [
         ("--config", "node-1.toml"),
         ("--identity", "system-worker.pem"),
@@ -100,7 +98,62 @@ async fn a_worker_backs_up_and_trains_and_only_a_person_activates() {
     ] {
         command.arg(flag).arg(port.path(name));
     }
-    let _worker = command.spawn().unwrap();
+    command.spawn().unwrap()
+}
+
+/// Waits until the worker has started no job for longer than its pause between backups. Returns the id of the last
+/// good backup, which is the number of the log entry that requested it.
+async fn wait_until_idle(port: &TestSeaport) -> u64 {
+    let (started, mut changed_at, mut last) = (Instant::now(), Instant::now(), Value::Null);
+    loop {
+        let status = run_as_ana(port, "backup status").await;
+        assert!(started.elapsed() < IDLE_TIMEOUT, "the worker is still busy: {status}");
+        if status != last {
+            (changed_at, last) = (Instant::now(), status);
+        }
+        let backup = &last["last_good_backup"];
+        let field = |name: &str| backup[name].as_u64().unwrap_or(0);
+        let pause = Duration::from_millis(4 * (field("finished_at_ms") - field("requested_at_ms")));
+        if last["jobs"][0]["state"] == "succeeded" && changed_at.elapsed() > pause + Duration::from_secs(6) {
+            return field("id");
+        }
+        tokio::time::sleep(Duration::from_secs(1)).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: jobs"]
+async fn a_worker_backs_up_once_after_a_change_and_not_while_idle() {
+    let port = TestSeaport::launch().await;
+    fs::create_dir(port.path("backup disk")).unwrap();
+    let _worker = start_worker(&port, "1s").await;
+    let before = wait_until_idle(&port).await;
+    port.grant("person/ben", "observer", &[]).await;
+    // The earlier backup's three entries, and the grant.
+    let changed_size = before + 4;
+    let after = wait_until_idle(&port).await;
+    assert!(after >= changed_size, "{before} {after}");
+
+    let status = run_as_ana(&port, "backup status").await;
+    let jobs = status["jobs"].as_array().unwrap();
+    let newer = jobs
+        .iter()
+        .filter(|job| job["id"].as_u64() > Some(before) && job["kind"] == "backup");
+    assert_eq!(newer.count(), 1, "{status}");
+    let store = url::Url::from_file_path(port.path("backup disk")).unwrap();
+    let listed = run_as_ana(&port, &format!("cluster list-backups --from {store}")).await;
+    let newest = listed["backups"].as_array().unwrap().last().unwrap();
+    assert!(newest["log_size"].as_u64() > Some(after), "{listed}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: jobs"]
+async fn a_worker_backs_up_and_trains_and_only_a_person_activates() {
+    if !has_program("curl").await {
+        return;
+    }
+    let port = TestSeaport::launch().await;
+    let _worker = start_worker(&port, "never").await;
     Box::pin(scan_a_sample_site(&port)).await;
     assert!(run_as_ana(&port, "scanner status").await.to_string().contains("north"));
 

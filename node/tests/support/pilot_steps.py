@@ -157,7 +157,7 @@ def back_up_and_test_a_restore(office: Office) -> None:
     admin.navigate("Equipment")
     admin.sees("#last-good", "A backup with scans every night")
     for button, kind in [("Back up now", "Backup"), ("Test a restore", "Test restore")]:
-        admin.press(button)
+        admin.request_job(button)
         admin.finish_job(kind)
 
 

@@ -176,6 +176,19 @@ class User(Officer):
             send(self, "Enter" if container == suspicious else "c Enter")
         self.press("End duty")
 
+    def request_job(self, button: str) -> None:
+        """Presses a button of the Equipment page, and again while the worker's own job of that kind is open."""
+        deadline = time.monotonic() + JOB_TIMEOUT_S
+        while True:
+            with self.page.expect_navigation() as navigation:
+                self.page.get_by_role("button", name=button, exact=True).click()
+            answer = navigation.value
+            if not answer or answer.status != 409 or time.monotonic() > deadline:
+                break
+            time.sleep(1)
+            self.load("/equipment")
+        self.assert_available(answer)
+
     def finish_job(self, kind: str) -> None:
         """Watches this user's job on the open page, which updates itself."""
         row = self.page.locator(f"#jobs tr:has(td:text-is('{self.account.name}'))")

@@ -74,10 +74,23 @@ pub(in crate::cli) async fn run(
         request_id: None,
         principal: None,
     };
-    let context = to_proto_context(&build_context(&options, None)?);
-    let response = cluster
-        .call(&v1::RequestBackupRequest { context, test_restore })
-        .await?;
+    let mut request = v1::RequestBackupRequest {
+        context: to_proto_context(&build_context(&options, None)?),
+        test_restore,
+    };
+    let response = match cluster.call(&request).await {
+        // The worker backs up after every change. The open backup may lack the latest changes, so request another.
+        Err(failure) if !test_restore && failure.reason.as_deref() == Some("JOB_CONFLICT") => {
+            let jobs = fetch_jobs(&cluster).await?.jobs;
+            if let Some(open) = jobs.iter().find(|job| job.kind() == JobKind::Backup) {
+                print_stderr(format!("Waiting for an earlier backup (job {}).", open.id));
+                Box::pin(wait_for_job(&cluster, open.id)).await?;
+            }
+            request.context = to_proto_context(&build_context(&options, None)?);
+            Box::pin(cluster.call(&request)).await?
+        }
+        response => response?,
+    };
     let id = response.applied.and_then(|applied| applied.entry).unwrap_or_default();
     print_stderr(format!(
         "Waiting for the {name} (job {id}). It continues if you interrupt this command."

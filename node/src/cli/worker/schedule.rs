@@ -1,11 +1,16 @@
-//! Decides when the nightly backup and the weekly test restore are due. The job history is stored in the cluster, so
-//! workers are stateless.
+//! Decides when backups and the weekly test restore are due, from the job history that the cluster stores.
+
+use std::time::Duration;
 
 use portcullis_proto::v1::{self, JobKind, JobState};
 
 const HOUR_MS: u64 = 3_600_000;
 const BACKUP_RETRY_MS: u64 = HOUR_MS;
-/// Slightly less than a week, so that every seventh nightly backup is tested even if backup durations vary.
+/// After a slow backup, the pause is this multiple of its duration, which limits the load on the node.
+const PAUSE_PER_DURATION: u64 = 4;
+/// Caps that pause, so that a change is still backed up within ten minutes.
+const SLOW_BACKUP_PAUSE_MAX_MS: u64 = 5 * 60_000;
+/// Slightly less than a week, so that every seventh nightly backup is tested even if test durations vary.
 const TEST_INTERVAL_MS: u64 = (7 * 24 - 12) * HOUR_MS;
 
 /// Returns the job to request now, if any. `scheduled_ms` is the most recent scheduled backup time, and
@@ -32,12 +37,33 @@ pub(super) fn due_job(jobs: &v1::ListJobsResponse, scheduled_ms: u64, worker_sta
             .is_none_or(|job| job.requested_at_ms.max(job.finished_at_ms) < attempt_cutoff_ms)
             .then_some(JobKind::Backup);
     };
+    // Backups pause during a test, so it follows the nightly backup rather than any other.
     let needs_test = test.is_none_or(|test| match test.state() {
-        JobState::Succeeded => last_good.finished_at_ms.saturating_sub(test.finished_at_ms) > TEST_INTERVAL_MS,
-        // An unsuccessful test is repeated once there is a newer backup.
-        _ => test.id < last_good.id,
+        JobState::Succeeded => scheduled_ms.saturating_sub(test.finished_at_ms) > TEST_INTERVAL_MS,
+        // An unsuccessful test is repeated the next night.
+        _ => test.id < last_good.id && test.requested_at_ms < scheduled_ms,
     });
     needs_test.then_some(JobKind::TestRestore)
+}
+
+/// Returns whether the pause since the last backup is over, so that a change may be backed up now. The pause is at
+/// least `interval`, and doubles with each failure up to an hour. A restart of the worker ends the pause after a failure.
+pub(super) fn may_back_up_change(jobs: &v1::ListJobsResponse, interval: Duration, worker_started_ms: u64) -> bool {
+    let backups = || jobs.jobs.iter().filter(|job| job.kind() == JobKind::Backup);
+    let Some(latest) = backups().next() else {
+        return true;
+    };
+    let interval_ms = interval.as_millis() as u64;
+    let ended_ms = latest.requested_at_ms.max(latest.finished_at_ms);
+    let pause_ms = match latest.state() {
+        JobState::Queued | JobState::Running => return false,
+        JobState::Succeeded => ((ended_ms - latest.requested_at_ms) * PAUSE_PER_DURATION).min(SLOW_BACKUP_PAUSE_MAX_MS),
+        _ if ended_ms < worker_started_ms => return true,
+        _ => backups()
+            .take_while(|job| job.state() != JobState::Succeeded)
+            .fold(interval_ms, |pause_ms, _| (pause_ms * 2).min(BACKUP_RETRY_MS)),
+    };
+    jobs.now_ms.saturating_sub(ended_ms) >= pause_ms.max(interval_ms)
 }
 
 #[cfg(test)]
@@ -87,5 +113,49 @@ mod tests {
         };
         assert!(!is_due(6 * 24, JobState::Succeeded) && is_due(7 * 24, JobState::Succeeded));
         assert!(!is_due(0, JobState::Failed) && is_due(24, JobState::Failed));
+    }
+
+    #[test]
+    fn a_backup_during_the_day_starts_no_test_restore() {
+        for (state, hour) in [(JobState::Succeeded, 6 * 24 + 20), (JobState::Failed, 20)] {
+            let history = [
+                (JobKind::Backup, JobState::Succeeded, hour),
+                (JobKind::TestRestore, state, 1),
+            ];
+            assert_eq!(due_at(hour, &history), None, "{state:?}");
+        }
+    }
+
+    /// Returns the pause in seconds after backups with these states, newest first, at an interval of a minute.
+    fn pause_s(states: &[JobState], duration_s: u64, worker_started_ms: u64) -> Option<u64> {
+        let jobs = Vec::from_iter(states.iter().map(|&state| v1::Job {
+            kind: JobKind::Backup.into(),
+            state: state.into(),
+            requested_at_ms: HOUR_MS - duration_s * 1000,
+            finished_at_ms: HOUR_MS,
+            ..Default::default()
+        }));
+        let mut response = v1::ListJobsResponse {
+            jobs,
+            ..Default::default()
+        };
+        (0..=7200).find(|seconds: &u64| {
+            response.now_ms = HOUR_MS + seconds * 1000;
+            may_back_up_change(&response, Duration::from_secs(60), worker_started_ms)
+        })
+    }
+
+    #[test]
+    fn the_pause_between_backups_grows_with_their_duration_and_with_failures() {
+        let (good, failed) = (JobState::Succeeded, JobState::Failed);
+        assert_eq!(pause_s(&[], 0, 0), Some(0));
+        assert_eq!(pause_s(&[JobState::Running], 3, 0), None);
+        assert_eq!(pause_s(&[good, failed], 3, 0), Some(60));
+        assert_eq!(pause_s(&[good], 30, 0), Some(120));
+        assert_eq!(pause_s(&[good], 600, 0), Some(300));
+        assert_eq!(pause_s(&[failed, good, failed], 3, 0), Some(120));
+        assert_eq!(pause_s(&[failed; 3], 3, 0), Some(480));
+        assert_eq!(pause_s(&[failed; 10], 3, 0), Some(3600));
+        assert_eq!(pause_s(&[failed; 10], 3, HOUR_MS + 1), Some(0));
     }
 }

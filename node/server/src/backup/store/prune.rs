@@ -126,4 +126,17 @@ mod tests {
         );
         assert!(retained_indexes(&[], 3, 0).is_empty());
     }
+
+    #[test]
+    fn a_backup_every_minute_does_not_displace_the_daily_ones() {
+        let mut stored: Vec<u64> = Vec::new();
+        for minute in 0..20 * 1440 {
+            stored.push(minute * 60_000);
+            let kept = retained_indexes(&stored, 14, minute * 60_000);
+            stored = kept.into_iter().map(|index| stored[index]).collect();
+        }
+        let last_of_each_day = (7..20).map(|day| day * DAY_MS - 60_000);
+        let newest = (1..=12).rev().map(|minutes| 20 * DAY_MS - minutes * 60_000);
+        assert_eq!(stored, Vec::from_iter(last_of_each_day.chain(newest)));
+    }
 }
