@@ -5,11 +5,12 @@
 use std::time::Duration;
 
 use portcullis_consensus::Consensus;
-use portcullis_domain::command::CommandBody;
+use portcullis_domain::command::{ClusterCommand, CommandBody};
 use portcullis_domain::health_alarms::{
     HostHealth, ReadingStorageHealth, alarm_changes, host_and_lane_conditions, reading_conditions, store_conditions,
 };
 use portcullis_domain::id::NodeId;
+use portcullis_domain::ledger::Ledger;
 use portcullis_domain::version::Rule;
 use tokio_util::sync::CancellationToken;
 
@@ -19,11 +20,28 @@ use crate::tasks::while_leader;
 
 /// A condition must persist for two consecutive polls, which filters out transient ones.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
+const OWN_POLL_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Monitors alarm conditions whenever this node is the leader, until `stop` is cancelled.
 pub async fn watch(consensus: Consensus, heartbeats: Heartbeats, stop: CancellationToken) {
     let work = |term_ended| raise_and_clear(&consensus, &heartbeats, term_ended);
     while_leader(consensus.node(), consensus.leadership(), &stop, work).await;
+}
+
+/// Maintains an alarm about this node itself, until `stop` is cancelled. `change` returns the command that is due.
+pub(crate) async fn watch_own(
+    consensus: Consensus,
+    stop: CancellationToken,
+    change: impl Fn(&Ledger) -> Option<ClusterCommand> + Send + Sync,
+) {
+    while tokio::time::timeout(OWN_POLL_INTERVAL, stop.cancelled()).await.is_err() {
+        let due = change(&consensus.view().ledger);
+        if let Some(command) = due {
+            // A failed proposal is retried in the next iteration.
+            let command = command_without_timestamp(CommandBody::Cluster(command), String::new());
+            stop.run_until_cancelled(consensus.propose(vec![command])).await;
+        }
+    }
 }
 
 async fn raise_and_clear(consensus: &Consensus, heartbeats: &Heartbeats, stop: CancellationToken) {

@@ -4,6 +4,7 @@
 mod clocks;
 mod health;
 mod indexes;
+mod other_cluster;
 pub(crate) mod rules;
 pub(crate) mod standby;
 
@@ -63,6 +64,8 @@ struct PeerTable {
     responses: BTreeMap<NodeId, PeerResponse>,
     /// The peers whose decision log differs from this node's, each with the log size at which they were compared.
     diverged: BTreeMap<NodeId, u64>,
+    /// The latest node of another cluster that sent or rejected a heartbeat, and when.
+    other_cluster: Option<(NodeId, Instant)>,
     lag: health::Lag,
     /// On a standby: for each kind of data, a time `t` such that this node now has everything that the leader had at
     /// `t`.
@@ -286,13 +289,18 @@ impl Heartbeats {
         self.inner.table.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Returns the latest measurement of the data directory's disk.
+    pub(crate) fn disk_space(&self) -> DiskSpace {
+        *self.inner.disk_space.borrow()
+    }
+
     /// Builds this node's current heartbeat.
     pub fn local_heartbeat(&self) -> Heartbeat {
         let inner = &self.inner;
         let view = inner.consensus.view();
         let leadership = *inner.consensus.leadership().borrow();
         let host = inner.host.load();
-        let space = *inner.disk_space.borrow();
+        let space = self.disk_space();
         let memory_bytes = (inner.memory_usage)();
         Heartbeat {
             cluster: inner.cluster,
@@ -402,6 +410,9 @@ impl Heartbeats {
                         self.inner.consensus.report_fatal_error(reason);
                         return;
                     }
+                    if other_cluster::is_rejection(&status) {
+                        self.record_other_cluster(to);
+                    }
                     // Connection errors are normal while a node is down, but a rejection indicates misconfiguration.
                     let misconfigured = matches!(status.code(), Code::FailedPrecondition | Code::InvalidArgument);
                     if misconfigured && last_rejection.as_deref() != Some(status.message()) {
@@ -501,9 +512,8 @@ impl HeartbeatService for Heartbeats {
             return Err(promotion::superseded_error(self.inner.node, self.inner.cluster));
         }
         if heartbeat.cluster != self.inner.cluster {
-            return Err(Status::failed_precondition(
-                "cluster_id: the heartbeat is from another cluster; check the peers",
-            ));
+            self.record_other_cluster(heartbeat.node);
+            return Err(other_cluster::rejection());
         }
         let (node, boot) = (heartbeat.node, heartbeat.boot);
         let view = self.inner.consensus.view();

@@ -43,6 +43,10 @@ const API_REASONS: &[(&str, &str)] = &[
     ),
     ("OVERLOADED", "The node is overloaded; retry shortly."),
     (
+        "DISK_FULL",
+        "The node's disk is almost full, so it accepts no scans or photos; free space, or use another node.",
+    ),
+    (
         "CROSS_ORIGIN",
         "The HTTP API refuses web pages of other origins, and DNS names without TLS.",
     ),

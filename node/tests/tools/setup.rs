@@ -418,6 +418,14 @@ async fn the_installation_grows_to_three_nodes_and_rejoins_them_after_losing_its
     );
     assert!(!site.path("site/data").exists());
     site.run(&format!("{restore} --rehearsal")).await;
+    let mut second_cluster = site.command("node run --config site/config/node.toml");
+    let mut second_cluster = second_cluster.stderr(Stdio::null()).spawn().unwrap();
+    let endpoints = site.summary["endpoint"].as_str().unwrap().split(',');
+    for (endpoint, alarm) in endpoints.zip(["split:1", "split:2"]) {
+        let list = format!("alarm ls --endpoint {endpoint}");
+        site.wait_for(&list, |listed| listed.to_string().contains(alarm)).await;
+    }
+    second_cluster.kill().await.unwrap();
     std::fs::remove_dir_all(site.path("site/data")).unwrap();
 
     let setup = site.setup("--rejoin").await;

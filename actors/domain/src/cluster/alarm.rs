@@ -120,6 +120,8 @@ pub enum AlarmKey {
     Mail,
     /// A certificate that this node uses, or that a client presented to it, expires soon.
     Certificate(NodeId),
+    /// This node meets a node of another cluster, so two clusters may be serving the port.
+    Split(NodeId),
 }
 
 /// The kinds of image review alarm.
@@ -242,7 +244,7 @@ canonical!(enum AlarmKey {
     19 => Partner(name),
     13 => Rollout(kind), 14 => Observing(lane), 15 => Algorithm(node),
     16 => Radiation(equipment),
-    20 => Witness(name), 32 => Revocation(node), 76 => Certificate(node),
+    20 => Witness(name), 32 => Revocation(node), 76 => Certificate(node), 77 => Split(node),
     18 => Webhook(name), 75 => Mail,
     65 => Backup(kind),
     39 => Recovery(kind),
@@ -278,6 +280,7 @@ impl AlarmKey {
             Self::Algorithm(_) => "algorithm",
             Self::Revocation(_) => "revocation",
             Self::Certificate(_) => "certificate",
+            Self::Split(_) => "split",
             Self::Radiation(_) => "radiation",
             Self::Witness(_) => "witness",
             Self::Webhook(_) => "webhook",
@@ -353,7 +356,7 @@ impl AlarmKey {
             Self::Account(_) => Version::V6,
             Self::Revocation(_) | Self::LostPersonal(_) => Version::V4,
             Self::Webhook(_) => Version::V3,
-            Self::Mail | Self::Certificate(_) => Version::V7,
+            Self::Mail | Self::Certificate(_) | Self::Split(_) => Version::V7,
             Self::Witness(_) => Version::V3,
             Self::Backup(_) => Version::V6,
             Self::Fairness => Version::V3,
@@ -394,7 +397,7 @@ impl fmt::Display for AlarmKey {
             Self::Lost(count) | Self::LostPersonal(count) => write!(f, "{count}"),
             Self::Security(threat) => f.write_str(threat.as_str()),
             Self::Account(user) => write!(f, "{user}"),
-            Self::Revocation(node) | Self::Certificate(node) => write!(f, "{}", node.0),
+            Self::Revocation(node) | Self::Certificate(node) | Self::Split(node) => write!(f, "{}", node.0),
             Self::Draw => f.write_str("changed"),
             Self::Fairness => f.write_str("disparity"),
             Self::Witness(name) => write!(f, "{name}"),
@@ -415,7 +418,7 @@ impl FromStr for AlarmKey {
         let invalid = || {
             let reason = "expected exit:<container>, alone:<container>, drift:<chart>, node:<id>, clock:<id>, disk:<id>, archive:<id>, \
                        lane:<id>, lost:<count>, security:<kind>, list:<name>, algorithm:<id>, observe:<lane>, rollout:canary, \
-                       backup:<kind>, mail:failed, certificate:<id>, \
+                       backup:<kind>, mail:failed, certificate:<id>, split:<id>, \
                        rollout:checkpoints, witness:<name>, partner:<name>, webhook:<name>, revocation:<id>, radiation:<container>, \
                        late:<container>, manifest:<container>, storage:<container>, transit:<container>, collector:<container>, \
                        scan:<container>, scanner:<name>, record:<scanner>, refused:<terminal>, undelivered:<terminal>, \
@@ -470,6 +473,7 @@ impl FromStr for AlarmKey {
             Some(("algorithm", node)) => node.parse().map(Self::Algorithm),
             Some(("revocation", node)) => node.parse().map(Self::Revocation),
             Some(("certificate", node)) => node.parse().map(Self::Certificate),
+            Some(("split", node)) => node.parse().map(Self::Split),
             Some(("observe", lane)) => lane.parse().map(Self::Observing),
             Some(("rollout", "canary")) => Ok(Self::Rollout(RolloutAlarm::Canary)),
             Some(("rollout", "checkpoints")) => Ok(Self::Rollout(RolloutAlarm::Checkpoints)),
@@ -677,6 +681,7 @@ impl Alarms {
                     | AlarmKey::Algorithm(_)
                     | AlarmKey::Revocation(_)
                     | AlarmKey::Certificate(_)
+                    | AlarmKey::Split(_)
                     | AlarmKey::Store { .. }
             )
         };
@@ -789,6 +794,7 @@ mod tests {
             "collector:MSKU1234565",
             "revocation:2",
             "certificate:2",
+            "split:2",
             "store:2:personal",
             "selection:stalled",
         ] {

@@ -57,6 +57,7 @@ personal-records-lost = { $count } personal records, such as names, photos or ke
 revocation-list-unusable = tls.revoked of { $node }: { $cause }
 certificate-expires = the certificate of { $holder } expires on { $date }
 authority-expires = the certificate of the CA { $authority } expires on { $date }
+other-cluster-met = { $node } is in contact with { $peer } of another cluster; holds that are placed in one are unknown to the other
 selection-stalled = containers waiting over { $limit_s } s for their selection: { $count }; check `watchlist ls` and the leader's log and disk
 watch-list-unreadable = watch list { $list } cannot be read, so containers go to review unscreened; import it again
 watch-list-not-indexed = watch list { $list } is not indexed, so containers go to review unscreened: { $cause }; remove a list, or raise the memory limit

@@ -204,6 +204,7 @@ pub(crate) fn remedy(alarm: &pb::Alarm) -> String {
         "mail" => say!("remedy-mail"),
         "witness" => say!("remedy-witness"),
         "certificate" => say!("remedy-certificate"),
+        "split" => say!("remedy-split"),
         "revocation" => say!("remedy-revocation"),
         "algorithm" => say!("remedy-algorithm"),
         "rollout" | "observe" => say!("remedy-second-person"),

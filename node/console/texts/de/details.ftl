@@ -175,6 +175,7 @@ detail-mail-failed = Dringende Alarme können nicht per E-Mail gesendet werden: 
 detail-mail-off = E-Mail ist ausgeschaltet; speichern Sie zuerst die Einstellungen
 detail-certificate-expires = Das Zertifikat von { $holder } läuft am { $date } ab
 detail-authority-expires = Das Zertifikat der CA { $authority } läuft am { $date } ab
+detail-other-cluster-met = { $node } hat Kontakt zu { $peer } eines anderen Clusters; Sperren des einen sind dem anderen unbekannt
 detail-mail-suspended = Der E-Mail-Versand ruht, bis die Wiederherstellung bestätigt ist; falls dies keine Testkopie ist, setzt das Speichern der E-Mail-Einstellungen ihn sofort fort
 detail-mail-settings-unreadable = Die E-Mail-Einstellungen sind nicht lesbar; starten Sie ausgefallene Knoten, oder geben Sie die Einstellungen neu ein
 detail-mail-host-unknown = Der Name des Mailservers wurde nicht gefunden; prüfen Sie die Schreibweise

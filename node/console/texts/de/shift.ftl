@@ -284,6 +284,7 @@ remedy-webhook = Verständigen Sie den Betreiber des empfangenden Systems. Es er
 remedy-witness = Benachrichtigen Sie die Revision. Die Kontrolle läuft weiter, aber dieser Zeuge schützt keine neuen Protokolleinträge.
 alarm-witness = Der Zeuge { $about } zeichnet das Protokoll nicht gegen.
 remedy-certificate = Die Administration bitten, das Zertifikat vor diesem Tag zu erneuern.
+remedy-split = Sofort die Administration anrufen: Einer der beiden Cluster muss angehalten werden.
 remedy-revocation = Den Betrieb bitten, die aktuelle Sperrliste der CA auf diesem Knoten zu installieren.
 remedy-algorithm = Prüfen Sie den Modellserver. Container, die seinen Algorithmus benötigen, werden bis dahin angehalten.
 remedy-second-person = Lassen Sie eine zweite Person prüfen, ob das beabsichtigt war.

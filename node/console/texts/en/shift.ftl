@@ -254,6 +254,7 @@ remedy-list = Import a current copy of the watch list.
 remedy-webhook = Tell the operator of the receiving system. It does not learn of new holds and releases until delivery resumes.
 remedy-witness = Notify the auditor. Screening continues, but this witness does not protect new log entries.
 remedy-certificate = Have an administrator renew the certificate before that date.
+remedy-split = Call the administrator now: one of the two clusters must be stopped.
 remedy-revocation = Have an operator install the CA's current revocation list on this node.
 remedy-algorithm = Check the model server. Containers that require its algorithm are held until it responds.
 remedy-second-person = Have a second person check that this was intended.

@@ -45,6 +45,13 @@ pub(super) fn start(
         [consensus, platform, data_dir],
         state_log::run(consensus, platform, data_dir, stop)
     );
+    supervise!(
+        tasks,
+        "split-alarm",
+        stop,
+        [consensus, heartbeats],
+        alarms::watch_own(consensus, stop, move |ledger| heartbeats.split_alarm_change(ledger))
+    );
     readiness
 }
 

@@ -9,7 +9,7 @@ use portcullis_actors::block_in_place;
 use portcullis_config::{NodeConfig, Peer, TlsSection};
 use portcullis_consensus::{Connector, Consensus};
 use portcullis_domain::alarm::AlarmKey;
-use portcullis_domain::command::{ClusterCommand, CommandBody};
+use portcullis_domain::command::ClusterCommand;
 use portcullis_domain::detail;
 use portcullis_domain::id::NodeId;
 use portcullis_domain::ledger::Ledger;
@@ -17,7 +17,7 @@ use portcullis_identity::{ExpectedPeer, FileError, Identity, IdentityFiles, Name
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use crate::actor_ports::command_without_timestamp;
+use crate::alarms;
 use crate::platform::Stream;
 use crate::platform::faults::Faults;
 
@@ -183,13 +183,8 @@ pub(super) async fn watch_revocation_lists(
     consensus: Consensus,
     stop: CancellationToken,
 ) {
-    while tokio::time::timeout(POLL_INTERVAL, stop.cancelled()).await.is_err() {
-        if let Some(command) = consensus.with_ledger(|ledger| alarm_change(ledger, node, identity.crl_problem())) {
-            // A failed proposal is retried in the next iteration.
-            let command = command_without_timestamp(CommandBody::Cluster(command), String::new());
-            stop.run_until_cancelled(consensus.propose(vec![command])).await;
-        }
-    }
+    let change = move |ledger: &Ledger| alarm_change(ledger, node, identity.crl_problem());
+    alarms::watch_own(consensus, stop, change).await;
 }
 
 fn alarm_change(ledger: &Ledger, node: NodeId, problem: Option<FileError>) -> Option<ClusterCommand> {

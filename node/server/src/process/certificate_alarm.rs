@@ -5,35 +5,29 @@ use std::time::{Duration, SystemTime};
 
 use portcullis_consensus::Consensus;
 use portcullis_domain::alarm::AlarmKey;
-use portcullis_domain::command::{ClusterCommand, CommandBody};
+use portcullis_domain::command::ClusterCommand;
 use portcullis_domain::detail;
 use portcullis_domain::id::NodeId;
 use portcullis_domain::ledger::Ledger;
 use portcullis_identity::{Identity, Validity};
 use tokio_util::sync::CancellationToken;
 
-use crate::actor_ports::command_without_timestamp;
+use crate::alarms;
 
-const POLL_INTERVAL: Duration = Duration::from_secs(5);
 const MAX_NOTICE: Duration = Duration::from_secs(30 * 24 * 3600);
 /// `setup` and cert-manager renew a certificate when a third of its lifetime is left. The alarm starts slightly later,
 /// so that a renewal that works raises none.
 const NOTICE_SHARE_OF_LIFETIME: f64 = 0.32;
 /// An alarm's detail retains a limited number of causes, and one that it has dropped would be raised again.
-const MAX_CAUSES: usize = 3;
+const MAX_CAUSES: usize = 5;
 
 /// A certificate's holder, and its validity.
 type Certificate = (String, Validity);
 
 pub(super) async fn watch(identity: Identity, node: NodeId, consensus: Consensus, stop: CancellationToken) {
-    while tokio::time::timeout(POLL_INTERVAL, stop.cancelled()).await.is_err() {
-        let expiring = expiring(certificates(&identity), SystemTime::now());
-        if let Some(command) = consensus.with_ledger(|ledger| alarm_change(ledger, node, &expiring)) {
-            // A failed proposal is retried in the next iteration.
-            let command = command_without_timestamp(CommandBody::Cluster(command), String::new());
-            stop.run_until_cancelled(consensus.propose(vec![command])).await;
-        }
-    }
+    let change =
+        move |ledger: &Ledger| alarm_change(ledger, node, &expiring(certificates(&identity), SystemTime::now()));
+    alarms::watch_own(consensus, stop, change).await;
 }
 
 fn certificates(identity: &Identity) -> Vec<Certificate> {

@@ -129,6 +129,7 @@ impl Ledger {
                     AlarmKey::Algorithm(node),
                     AlarmKey::Revocation(node),
                     AlarmKey::Certificate(node),
+                    AlarmKey::Split(node),
                 ] {
                     self.alarms.remove(&key);
                 }
