@@ -152,7 +152,10 @@ impl Cluster {
             )
             .with_field(format!("--endpoint {}", self.nodes.addresses().join(" ")))
             .with_hint("connect to a running node with --endpoint HOST:PORT, or PORTCULLIS_ENDPOINT")
-            .with_hint("or start a port on this machine: portcullis demo"),
+            .with_hint(match is_encrypted() {
+                true => "or start the node on its machine: systemctl start portcullis, or portcullis setup",
+                false => "or start a port on this machine: portcullis demo",
+            }),
             false => Failure::from_status(status, kind),
         };
         // Nodes that use TLS drop plaintext connections.
