@@ -474,11 +474,16 @@ async fn check_node_exits_on_full_disk_and_recovers(
     cluster.node(VICTIM).set_data_dir(&dir);
     cluster.node(VICTIM).start().unwrap();
     cluster.wait_for_convergence(TIMEOUT).await.unwrap();
-    // Fill the remaining disk space.
+    // Fill the remaining disk space, and then the reserve that the node releases.
     {
         let mut ballast = fs::File::create(tmpfs.0.join("ballast")).unwrap();
-        let filled = std::io::copy(&mut std::io::repeat(1), &mut ballast);
-        assert_eq!(filled.unwrap_err().kind(), std::io::ErrorKind::StorageFull);
+        let mut fill = || {
+            let filled = std::io::copy(&mut std::io::repeat(1), &mut ballast);
+            assert_eq!(filled.unwrap_err().kind(), std::io::ErrorKind::StorageFull);
+        };
+        fill();
+        tokio::time::sleep(Duration::from_secs(3)).await;
+        fill();
     }
 
     load.resume();

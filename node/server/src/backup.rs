@@ -62,6 +62,9 @@ const FORMAT_VERSION: u32 = 2;
 /// Timeout for taking a snapshot that covers the whole log.
 pub const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(600);
 
+/// Free space that a backup's snapshot must leave for the node's log.
+const SNAPSHOT_SPARE_BYTES: u64 = 16 << 20;
+
 /// How long to wait for a running node to write the bundles that its snapshot refers to.
 const BUNDLE_WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 const BUNDLE_POLL_INTERVAL: Duration = Duration::from_millis(200);
@@ -254,12 +257,29 @@ async fn refresh_snapshot(
 ) -> anyhow::Result<bool> {
     match snapshot_offline(offline_settings(data_dir, cluster, node)).await {
         Err(error) if is_in_use(&error) => {
+            if let Ok((free, 1..)) = StdDisk.space(data_dir) {
+                ensure_room_for_snapshot(data_dir, free)?;
+            }
             let written = nodes.write_state(node).await;
             written.with_context(|| format!("{node} is running, but the request to write a snapshot failed"))?;
             Ok(true)
         }
         result => result.map(|()| false),
     }
+}
+
+/// Fails unless `free_bytes` fit another snapshot, because a node stops if it cannot write one.
+fn ensure_room_for_snapshot(data_dir: &Path, free_bytes: u64) -> anyhow::Result<()> {
+    let newest = newest_snapshot(data_dir).ok();
+    let snapshot_bytes = newest.and_then(|name| StdDisk.len(&data_dir.join("snap").join(name)).ok());
+    let needed = snapshot_bytes.unwrap_or(0) + SNAPSHOT_SPARE_BYTES;
+    ensure!(
+        free_bytes >= needed,
+        "the node's disk is too full for a backup; free at least {} MB on it, but delete nothing in {}",
+        (needed - free_bytes).div_ceil(1_000_000),
+        data_dir.display()
+    );
+    Ok(())
 }
 
 /// Creates a directory with mode 0700, because a backup contains sensitive data: cargo manifests, rulings and readings.
@@ -605,6 +625,16 @@ pub use self::{
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_backup_needs_room_for_another_snapshot() {
+        let data_dir = tempfile::tempdir().unwrap();
+        std::fs::create_dir(data_dir.path().join("snap")).unwrap();
+        std::fs::write(data_dir.path().join("snap/7.snap"), [0; 100]).unwrap();
+        assert!(ensure_room_for_snapshot(data_dir.path(), SNAPSHOT_SPARE_BYTES + 100).is_ok());
+        let error = ensure_room_for_snapshot(data_dir.path(), SNAPSHOT_SPARE_BYTES + 99).unwrap_err();
+        assert!(error.to_string().contains("free at least 1 MB"), "{error}");
+    }
 
     #[test]
     fn manifest_round_trips_and_rejects_malformed_text() {

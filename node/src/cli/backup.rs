@@ -27,6 +27,8 @@ use crate::output::{Output, print_stderr};
 use crate::ownership::Owner;
 
 pub(super) const DEFAULT_KEEP_DAYS: u32 = 14;
+/// What to do if a node lacks personal records. Waiting does not help if no node has them.
+const PERSONAL_GAP_REMEDY: &str = "If `portcullis alarm ls` shows lost-personal:COUNT, recover them with `portcullis cluster import`, or accept the loss with `portcullis alarm ack lost-personal:COUNT --reason REASON`. Otherwise start the nodes that are down. Then back up again.";
 
 /// `portcullis cluster backup`.
 #[derive(Debug, Clone, clap::Args)]
@@ -398,7 +400,7 @@ fn report_gaps_and_damage(gap: Option<MissingPersonalRecords>, damage: &[String]
             "The backup contains the log and all readable data, and no older backup was deleted. Back up another node. To repair a personal data store, stop its node and move `personal` out of its data directory: it refills from the other nodes, or with `portcullis cluster import`.",
         ),
         Some(gap) => print_stderr(format!(
-            "The backup lacks {} personal records, because the node lacks them too. Retry once `portcullis cluster wait` passes.",
+            "The backup lacks {} personal records, because the node lacks them too. {PERSONAL_GAP_REMEDY}",
             gap.missing
         )),
         None => return Exit::Ok,

@@ -111,7 +111,11 @@ pub(super) async fn open(settings: Settings, connector: Connector) -> Result<Con
         raft: raft.clone(),
         replica: Arc::clone(&replica),
     };
-    let index = Arc::new(Index::new(data_folder.sled_dir(), Arc::clone(&settings.open_store)));
+    let index = Arc::new(Index::new(
+        data_folder.sled_dir(),
+        Arc::clone(&settings.open_store),
+        Arc::clone(&settings.disk),
+    ));
     let readings = ReadingStore::new(
         blobs,
         fetcher.clone(),

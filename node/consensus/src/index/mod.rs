@@ -38,6 +38,7 @@ use crate::index::state_store::{StateStore, inspection_key};
 use crate::state::checkpoint::Checkpoint;
 use crate::state::replay_check::check_replay;
 use crate::state::replica::Replica;
+use crate::storage::disk::Disk;
 use crate::storage::remedy::remedy;
 
 /// Large, so that a rebuild rewrites each block of the store only a few times. The entries take about 10 MB.
@@ -57,6 +58,9 @@ const FLUSH_AFTER: Duration = Duration::from_millis(500);
 const FLUSH_ENTRIES: u64 = 10_000;
 /// Delay before retrying a read of unavailable entries.
 const RETRY_DELAY: Duration = Duration::from_millis(500);
+/// After a full disk, indexing resumes once this much is free.
+const RESUME_MIN_FREE_BYTES: u64 = 16 << 20;
+const FREE_SPACE_POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// How long a query waits for the index to catch up.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -81,6 +85,8 @@ pub fn sled_opener() -> StoreOpener {
 pub(crate) struct Index {
     folder: PathBuf,
     open_store: StoreOpener,
+    /// Only measures free space, because the store does its own I/O.
+    disk: Arc<dyn Disk>,
     store: Mutex<Option<Arc<dyn StateStore>>>,
     /// Number of indexed entries, or `None` while the store is being opened.
     indexed: watch::Sender<Option<u64>>,
@@ -95,10 +101,11 @@ struct Unflushed {
 }
 
 impl Index {
-    pub(crate) fn new(folder: PathBuf, open_store: StoreOpener) -> Self {
+    pub(crate) fn new(folder: PathBuf, open_store: StoreOpener, disk: Arc<dyn Disk>) -> Self {
         Index {
             folder,
             open_store,
+            disk,
             store: Mutex::default(),
             indexed: watch::channel(None).0,
             query_waiting: Notify::new(),
@@ -123,9 +130,53 @@ impl Index {
         self.store().map_or(0, |store| store.disk_bytes())
     }
 
-    /// Opens the store and follows the log until `stop` is cancelled. Store errors are fatal for the node, as is a
-    /// mismatch between the replayed log and the store's checkpoint.
+    /// Opens the store and follows the log until `stop` is cancelled. A full disk only pauses indexing. Other store
+    /// errors are fatal for the node, as is a mismatch between the replayed log and the store's checkpoint.
     pub(crate) async fn run(self: Arc<Self>, fetcher: Fetcher, stop: CancellationToken) -> io::Result<()> {
+        loop {
+            match Box::pin(self.open_and_follow(&fetcher, &stop)).await {
+                Err(error) if error.kind() == io::ErrorKind::StorageFull => {}
+                result => return result,
+            }
+            tracing::warn!(
+                folder = %self.folder.display(),
+                "the disk is full, so the index of timelines and closed cases is paused; free space, and it resumes"
+            );
+            if stop
+                .run_until_cancelled(self.wait_for_space(&fetcher.replica))
+                .await
+                .is_none()
+            {
+                return Ok(());
+            }
+            // After a failed write, sled refuses all others until it is opened again.
+            self.indexed.send_replace(None);
+            let index = Arc::clone(&self);
+            let closing = move || {
+                index.close();
+                Ok(())
+            };
+            fetcher.replica.blocking.run(closing).await?;
+        }
+    }
+
+    async fn wait_for_space(&self, replica: &Replica) {
+        loop {
+            tokio::time::sleep(FREE_SPACE_POLL_INTERVAL).await;
+            let (disk, folder) = (Arc::clone(&self.disk), self.folder.clone());
+            // The store's own directory may not exist yet.
+            let measure = move || {
+                disk.space(&folder)
+                    .or_else(|_| disk.space(folder.parent().unwrap_or(&folder)))
+            };
+            let space = replica.blocking.run(measure).await;
+            if space.is_ok_and(|(free, _)| free >= RESUME_MIN_FREE_BYTES) {
+                return;
+            }
+        }
+    }
+
+    async fn open_and_follow(&self, fetcher: &Fetcher, stop: &CancellationToken) -> io::Result<()> {
         let replica = Arc::clone(&fetcher.replica);
         let checkpoint = self.open(&replica).await?;
         let replay_check = async {
@@ -134,7 +185,7 @@ impl Index {
                 None => Ok(()),
             }
         };
-        tokio::try_join!(replay_check, self.follow_log(&fetcher, &stop))?;
+        tokio::try_join!(replay_check, self.follow_log(fetcher, stop))?;
         Ok(())
     }
 

@@ -90,6 +90,28 @@ async fn corrupt_or_missing_index_store_is_rebuilt() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_full_disk_pauses_the_index_without_stopping_the_node() {
+    let mut cluster = stopped_node().await;
+    let is_full = Arc::new(AtomicBool::new(true));
+    let (mut config, address) = (settings(&cluster.folder(0), 1), cluster.addresses[0]);
+    let (open_store, fails) = (Arc::clone(&config.open_store), Arc::clone(&is_full));
+    config.open_store = Arc::new(move |folder: &Path| match fails.load(Ordering::Relaxed) {
+        true => Err(io::Error::from(io::ErrorKind::StorageFull)),
+        false => open_store(folder),
+    });
+    let started = tokio::task::spawn_blocking(move || start(config, address)).await;
+    cluster.nodes[0] = Some(started.unwrap().unwrap());
+    cluster.leader().await;
+    let node = cluster.node(0);
+    propose_node_ups(node, 390..393).await;
+    assert_eq!((node.status().indexed, node.status().fatal), (0, None));
+
+    is_full.store(false, Ordering::Relaxed);
+    eventually("the index catches up", || (node.status().indexed == 394).then_some(())).await;
+    assert_eq!(node.status().fatal, None);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn index_is_rebuilt_without_new_commits() {
     let mut cluster = Cluster::bootstrap(3).await;
     for number in 0..60 {

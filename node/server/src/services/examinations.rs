@@ -115,6 +115,7 @@ impl ExaminationService for GrpcServices {
         let rpc = RpcContext::from_request(&self.core, &request);
         let mut request = request.into_inner();
         photo_format(&request.photo).map_err(|invalid| status::invalid(&invalid))?;
+        self.core.heartbeats.disk_space().check_upload("DISK_FULL")?;
         let change = CaseUpdate::begin(&self.core, rpc, &mut request.context, request.inspection).await?;
         let command = TargetingCommand::AddPhoto {
             inspection: change.case.no,

@@ -4,12 +4,12 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use portcullis_domain::id::Digest;
-use portcullis_server::backup;
 use portcullis_server::backup::store::Store;
+use portcullis_server::backup::{self, MissingPersonalRecords};
 
 use super::{
-    backup_json, describe_personal_data, describe_readings, now_ms, read_error_to_failure, report_damage,
-    restore_ownership, set_private_umask, store_url, to_failure,
+    PERSONAL_GAP_REMEDY, backup_json, describe_personal_data, describe_readings, now_ms, read_error_to_failure,
+    report_damage, restore_ownership, set_private_umask, store_url, to_failure,
 };
 use crate::cli::this_node;
 use crate::failure::{Exit, Failure};
@@ -129,6 +129,32 @@ async fn run(
         return Ok(Exit::Ok);
     }
     report_damage(&restored.damage);
-    print_stderr("The backup is incomplete. Run `portcullis cluster backup`, which repairs the store, and test again.");
+    print_stderr(incomplete_backup_advice(record.personal_gap));
     Ok(Exit::VerificationFailed)
+}
+
+/// Returns the next step after a failed test. `gap` counts the records that the node lacked when it was backed up,
+/// which another backup would lack too.
+fn incomplete_backup_advice(gap: Option<MissingPersonalRecords>) -> String {
+    match gap.filter(|gap| !gap.is_complete()) {
+        Some(gap) => format!(
+            "The backup lacks {} personal records, because its node lacked them too. {PERSONAL_GAP_REMEDY}",
+            gap.missing
+        ),
+        None => "The backup is incomplete. Run `portcullis cluster backup`, which repairs the store, and test again."
+            .to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn another_backup_is_advised_only_if_the_node_had_the_records() {
+        let advice =
+            |missing, acknowledged| incomplete_backup_advice(Some(MissingPersonalRecords { missing, acknowledged }));
+        assert!(advice(1, 0).contains("portcullis alarm ack lost-personal:COUNT"));
+        assert!(advice(1, 1).contains("repairs the store") && advice(0, 0).contains("repairs the store"));
+    }
 }

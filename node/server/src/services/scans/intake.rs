@@ -99,6 +99,7 @@ impl Scans {
         };
         check_terminal(&ledger, rpc, roles, &spec.terminal)?;
         let signed = submitter == Submitter::Gateway && check_signature(spec, &submission, &request.signature)?;
+        self.check_disk_space(&submission, submitter)?;
 
         let files = submission
             .files
@@ -209,6 +210,21 @@ impl Scans {
             parts.push(encode_record_part(no, equipment, known));
         }
         Ok(build_response(&ledger, &scan, parts, restored))
+    }
+
+    /// Refuses a record with images if the disk is almost full. Other records are small, and may stop a container.
+    fn check_disk_space(&self, submission: &Submission, submitter: Submitter) -> Result<(), Status> {
+        use FileKind::{Image, LowEnergyImage, Photo, Raw};
+        let mut sent = submission.files.iter().filter(|file| file.content.is_some());
+        if !sent.any(|file| matches!(file.kind, Image | LowEnergyImage | Raw | Photo)) {
+            return Ok(());
+        }
+        // After any other reason, released gateways retry without the images, which would send the cargo to review.
+        let reason = match submitter {
+            Submitter::Gateway => "LANE_BUSY",
+            Submitter::Clerk => "DISK_FULL",
+        };
+        self.core.heartbeats.disk_space().check_upload(reason)
     }
 
     /// Builds the scan for the submission's first container, without raw readings, and the records for the personal
