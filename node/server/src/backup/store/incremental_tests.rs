@@ -148,3 +148,21 @@ async fn a_nightly_backup_scrubs_more_than_a_frequent_one() {
     assert!(site.back_up(1).await.0.lost_objects.is_empty());
     assert_eq!(site.back_up(DAY_MS).await.0.lost_objects, site.reading_keys[11..]);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_emptied_bucket_fails_the_backup_until_it_is_marked_as_new() {
+    let (site, cluster) = (Site::new(2).await, build::CLUSTER.to_string());
+    for key in site.store.objects_under(&cluster).await.unwrap().into_keys() {
+        site.bucket.objects.delete(&key.as_str().into()).await.unwrap();
+    }
+    let backup = site
+        .store
+        .create_backup(site.data_dir.path(), true, 14, 20_001 * DAY_MS, &site);
+    let error = Box::pin(backup).await.unwrap_err().to_string();
+    assert!(error.contains("had backups and now has none"), "{error}");
+    assert!(site.store.objects_under(&cluster).await.unwrap().is_empty());
+
+    site.store.put("portcullis-new-store", Bytes::new()).await.unwrap();
+    assert_eq!(site.back_up(DAY_MS).await.0.stored.missing, []);
+    site.store.get_required(&site.reading_keys[0]).await.unwrap();
+}

@@ -25,6 +25,9 @@ use crate::backup::{
     newest_snapshot, open_history, personal, read_owner, refresh_snapshot, salvage, sync_from_peers,
 };
 
+/// An operator creates this object to accept an emptied bucket, like the file of the same name in a directory.
+const NEW_STORE_MARKER: &str = "portcullis-new-store";
+
 /// The result of one backup run.
 #[derive(Debug)]
 pub struct UploadReport {
@@ -49,7 +52,8 @@ impl Store {
     /// day within the past `keep_days` days.
     ///
     /// # Errors
-    /// Fails if the node is running but unresponsive, its log or snapshot is corrupt, or a store operation fails.
+    /// Fails if the node is running but unresponsive, its log or snapshot is corrupt, a bucket has lost all its
+    /// backups, or a store operation fails.
     pub async fn create_backup(
         &self,
         data_dir: &Path,
@@ -68,6 +72,14 @@ impl Store {
             )
         })?;
         let catalog = self.cached_catalog(&cluster.to_string(), Some(&cache)).await?;
+        let is_emptied = catalog.backups.is_empty() && Box::pin(self.is_emptied_bucket(data_dir)).await?;
+        // Write nothing, so that the deleted versions of a protected bucket can still be brought back.
+        ensure!(
+            !is_emptied || self.get(NEW_STORE_MARKER).await?.is_some(),
+            "{} had backups and now has none; find out who deleted them, and undelete them if the bucket is versioned. \
+             To start a new store there, create the object {NEW_STORE_MARKER} in it",
+            self.url
+        );
         let previous = catalog.backups.iter().rfind(|backup| backup.node == node.0);
         let inventory = Inventory::load(self, &cluster.to_string(), &cache).await?;
         inventory.progress().lost.extend(catalog.damaged);
@@ -127,6 +139,9 @@ impl Store {
             _ => backup.state = Some(state::upload(&inventory, &backup, previous, &snapshot_bytes).await?),
         }
         self.commit(&inventory, &backup).await?;
+        if is_emptied {
+            self.delete(NEW_STORE_MARKER).await;
+        }
         baseline.save(&cache, &backup);
         self.protection_mut().has_erasures |= reader.ledger().has_deleted_readings();
         let superseded = std::mem::take(&mut inventory.progress().superseded);
@@ -163,6 +178,16 @@ impl Store {
             lost_objects: progress.lost.iter().cloned().collect(),
             damage,
         })
+    }
+
+    /// Returns whether this is a bucket that has received a backup of `data_dir`, and now holds none of any cluster.
+    /// The command checks a directory itself, together with its mount.
+    async fn is_emptied_bucket(&self, data_dir: &Path) -> anyhow::Result<bool> {
+        if self.is_directory() || !self.was_used_by(data_dir) {
+            return Ok(false);
+        }
+        let catalog = self.full_catalog().await?;
+        Ok(catalog.backups.is_empty() && catalog.damaged.is_empty())
     }
 
     /// Writes the backup's record. Deletes it again if a lifecycle rule or another node's pruning has meanwhile removed
