@@ -95,7 +95,7 @@ Examples:
     Demo(DemoArgs),
     /// Set this machine up for a pilot, start everything, and invite the first administrator.
     ///
-    /// Creates a node with TLS, an observe-only lane for the scanner's directory, the X-ray policy and nightly backups.
+    /// Creates a node with TLS, an observe-only lane for the scanner's directory, the X-ray policy and backups.
     /// On a terminal, the first run prompts for missing options. Run it again to change a setting; other settings, the
     /// data, the policy and the lane's mode are preserved.
     #[command(after_help = "\
@@ -164,7 +164,7 @@ Examples:
   portcullis backup
   portcullis backup status")]
     Backup(super::BackupJobArgs),
-    /// Run nightly backups, and backup and training jobs requested in the console. Requires the worker role.
+    /// Back up after changes and every night, and run the jobs requested in the console. Requires the worker role.
     #[command(after_help = "\
 Example:
   portcullis worker --identity worker.pem --backup-to /srv/backups --work-dir /var/lib/portcullis-worker")]

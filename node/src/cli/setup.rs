@@ -43,7 +43,7 @@ pub struct SetupArgs {
     /// with commas.
     #[arg(long = "role", value_name = "ROLE", value_delimiter = ',')]
     pub(crate) roles: Vec<Role>,
-    /// Directory or object store for the nightly backups; by default /var/lib/portcullis-backup.
+    /// Directory or object store for the backups; by default /var/lib/portcullis-backup.
     #[arg(long, value_name = "DIR|URL")]
     pub(crate) backup_to: Option<String>,
     /// Your own certificate for --address, followed by its intermediates. Browsers then need no additional CA.

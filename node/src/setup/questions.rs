@@ -100,7 +100,7 @@ pub(super) fn resolve(
     )?;
     let backup_to = prompt.ask(
         ("--backup-to", args.backup_to.as_deref()),
-        "Directory or URL for nightly backups, preferably on another machine",
+        "Directory or URL for backups, preferably on another machine",
         &saved.map_or_else(
             || installation.default_backups.display().to_string(),
             |saved| saved.backup_to.clone(),

@@ -23,7 +23,7 @@ pub(super) fn print(
     );
     let user = settings.admin.trim_start_matches("person/");
     let mut paragraphs = vec![format!(
-        "Portcullis is running at {console}\nScans are read from {}.\nBackups go to {} every night.\n\
+        "Portcullis is running at {console}\nScans are read from {}.\nBackups go to {} about a minute after any change.\n\
          They omit {}, which has the CA's key: keep a copy of it in a safe place.",
         settings.scanner_folder.display(),
         settings.backup_to,
