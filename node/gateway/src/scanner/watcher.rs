@@ -88,6 +88,8 @@ struct Pending {
     failures: u32,
     /// The number of accepted submissions that omitted some files.
     partial_uploads: u32,
+    /// The nodes had no disk space for this scan.
+    was_refused_for_space: bool,
 }
 
 pub(super) struct Watcher<'a> {
@@ -273,6 +275,7 @@ impl Folder {
                 },
                 failures: 0,
                 partial_uploads: 0,
+                was_refused_for_space: false,
             });
             self.pending.insert(key, pending);
         }
@@ -365,6 +368,8 @@ impl<'a> Watcher<'a> {
             let pending = |group: &ScanGroup| &folder.pending[&group.fingerprints()];
             let (mut due, partial): (Vec<_>, Vec<_>) =
                 groups.into_iter().partition(|scan| pending(scan).partial_uploads == 0);
+            // A failure ends the round. Offer every scan once, so that a full node can suspend every release.
+            due.sort_by_cached_key(|scan| pending(scan).was_refused_for_space);
             due.extend(partial.into_iter().find(|scan| pending(scan).not_before <= started_at));
             let mut published_at = Instant::now();
             for group in due {
@@ -444,8 +449,10 @@ impl<'a> Watcher<'a> {
             Err(mut failure) => {
                 self.metrics.errors.update(|count| count + 1);
                 // Sending fewer files would not fix a missing permission or a full lane inbox.
-                let fewer_files_may_help =
-                    failure.exit != Exit::Denied && failure.reason.as_deref() != Some("LANE_BUSY");
+                let is_busy = failure.reason.as_deref() == Some("LANE_BUSY");
+                let fewer_files_may_help = failure.exit != Exit::Denied && !is_busy;
+                // A full disk has the same reason, but makes the node unavailable.
+                pending.was_refused_for_space |= is_busy && failure.exit == Exit::Unreachable;
                 pending.failures +=
                     u32::from(self.sender.check_registration(&self.scanner.name).await.is_ok() && fewer_files_may_help);
                 failure.what = format!("{name} stays in the folder: {}", failure.what);

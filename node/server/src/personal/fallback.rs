@@ -130,12 +130,25 @@ impl PersonalData {
     /// Raises an alarm if a store fault caused a message about `containers` to be refused, because screening the
     /// message might have led to a hold on them. Their releases are suspended until it is acknowledged.
     pub(crate) async fn report_refused_message(&self, containers: &[EquipmentId], refusal: &Status) {
-        self.report_refusal(containers, refusal, true).await;
+        if self.is_store_fault(refusal) {
+            self.report_refusal(containers, true).await;
+        }
+    }
+
+    /// Like [`Self::report_refused_message`], for a scan that this node's disk has no room for. Does nothing while
+    /// another voter has room, because the client tries that one next.
+    pub(crate) async fn report_full_disk(&self, containers: &[EquipmentId]) {
+        if !self.0.peers.any_voter_accepts_images() {
+            self.report_refusal(containers, true).await;
+        }
     }
 
     /// Like [`Self::report_refused_message`], with a flag for each container whose exit was reported. An exit suspends
     /// nothing, because its retry would then count as an exit without a release.
     pub(crate) async fn report_refused_items(&self, items: &[(EquipmentId, bool)], refusal: &Status) {
+        if !self.is_store_fault(refusal) {
+            return;
+        }
         for suspends in [true, false] {
             let containers = Vec::from_iter(
                 items
@@ -143,16 +156,17 @@ impl PersonalData {
                     .filter(|(_, is_exit)| *is_exit != suspends)
                     .map(|(id, _)| id.clone()),
             );
-            self.report_refusal(&containers, refusal, suspends).await;
+            self.report_refusal(&containers, suspends).await;
         }
     }
 
-    async fn report_refusal(&self, containers: &[EquipmentId], refusal: &Status, suspends: bool) {
+    fn is_store_fault(&self, refusal: &Status) -> bool {
+        refusal.message().contains(UNAVAILABLE) && self.0.peers.any_store_impaired()
+    }
+
+    async fn report_refusal(&self, containers: &[EquipmentId], suspends: bool) {
         let (shared, view) = (&*self.0, self.0.consensus.view());
         let suspends = suspends && view.ledger.is_rule_active(Rule::DoubtsSuspendReleases);
-        if !refusal.message().contains(UNAVAILABLE) || !shared.peers.any_store_impaired() {
-            return;
-        }
         let mut terminals: BTreeMap<&TerminalId, BTreeMap<InspectionNo, &str>> = BTreeMap::new();
         {
             let mut reported = lock(&shared.backlog.reported);

@@ -22,6 +22,7 @@ use tonic::{Request, Status};
 use super::pieces;
 use super::replica_status::ReplicaReport;
 use crate::heartbeat::Heartbeats;
+use crate::platform::DiskSpace;
 
 /// The metadata key with the sender's cluster id.
 pub(super) const CLUSTER_ID_HEADER: &str = "portcullis-cluster";
@@ -152,6 +153,22 @@ impl Peers {
             .members()
             .into_keys()
             .any(|node| self.heartbeats.has_impaired_personal_store(NodeId(node)))
+    }
+
+    /// Whether a live voter, other than this node, has reported enough free disk space for images.
+    pub(super) fn any_voter_accepts_images(&self) -> bool {
+        let has_room = |node: NodeId| {
+            self.heartbeats.last_received(node).is_some_and(|received| {
+                let load = &received.heartbeat.load;
+                let (free, total) = (load.disk_free_bytes, load.disk_bytes);
+                DiskSpace { free, total }.has_room_for_images()
+            })
+        };
+        let voters = self.consensus.membership().borrow().voters.clone();
+        voters
+            .into_keys()
+            .map(NodeId)
+            .any(|node| self.is_up(node) && has_room(node))
     }
 
     pub(super) fn is_up(&self, node: NodeId) -> bool {

@@ -39,9 +39,13 @@ impl DiskSpace {
         (self.total / 50).min(RESERVE_MAX_BYTES)
     }
 
+    pub(crate) fn has_room_for_images(self) -> bool {
+        self.free >= self.upload_min_free_bytes()
+    }
+
     /// Refuses an upload of images with the error reason `reason` if the disk is almost full.
     pub(crate) fn check_upload(self, reason: &str) -> Result<(), Status> {
-        if self.free >= self.upload_min_free_bytes() {
+        if self.has_room_for_images() {
             return Ok(());
         }
         let detail = format!(

@@ -99,7 +99,10 @@ impl Scans {
         };
         check_terminal(&ledger, rpc, roles, &spec.terminal)?;
         let signed = submitter == Submitter::Gateway && check_signature(spec, &submission, &request.signature)?;
-        self.check_disk_space(&submission, submitter)?;
+        if let Err(status) = self.check_disk_space(&submission, submitter) {
+            Box::pin(self.core.personal.report_full_disk(&submission.containers)).await;
+            return Err(status);
+        }
 
         let files = submission
             .files
