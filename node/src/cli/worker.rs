@@ -38,6 +38,8 @@ const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(55);
 const JOB_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
 /// How long a stopping worker waits for a running backup, so that an ordinary restart raises no alarm.
 const BACKUP_STOP_GRACE: Duration = Duration::from_secs(5);
+/// A backup that fails sooner than this is run once more, because its node may have been restarting.
+const BACKUP_RERUN_WINDOW: Duration = Duration::from_secs(30);
 /// Attempts to deliver a result while the cluster is unavailable.
 const DELIVERY_ATTEMPTS: u32 = 60;
 
@@ -400,7 +402,18 @@ impl Worker {
         _ = fs::remove_dir_all(&self.scratch_dir);
         fs::create_dir_all(&self.scratch_dir).map_err(|error| directory_failure(&self.scratch_dir, &error))?;
         let training_dir = self.scratch_dir.join("trained");
-        child::run(self.command(job, &training_dir)?, progress).await?;
+        let started_at = Instant::now();
+        let mut result = Box::pin(child::run(self.command(job, &training_dir)?, progress)).await;
+        if result.is_err() && job.kind() == v1::JobKind::Backup && started_at.elapsed() < BACKUP_RERUN_WINDOW {
+            sleep(POLL_INTERVAL).await;
+            if Box::pin(self.retry(async || fetch_jobs(&self.cluster).await))
+                .await
+                .is_ok()
+            {
+                result = Box::pin(child::run(self.command(job, &training_dir)?, progress)).await;
+            }
+        }
+        result?;
         if job.kind() != v1::JobKind::Training {
             return Ok(Success::default());
         }
