@@ -1,9 +1,9 @@
-//! Returns a machine that has lost its data to its cluster. Node ids are never reused, so it joins under a new id, and
-//! then retires the old one.
+//! Returns a machine that has lost its data to its cluster. Node ids are never reused, so it retires the old one, and
+//! then joins under a new one.
 
 use std::time::{Duration, Instant};
 
-use anyhow::{Context as _, ensure};
+use anyhow::{Context as _, anyhow, ensure};
 use portcullis_domain::access::Name;
 
 use super::commands::RootShell;
@@ -11,12 +11,13 @@ use super::{certificates, configuration, provision};
 use crate::installation::{Installation, Settings};
 use crate::output::print_stderr;
 
-/// The new node must have copied the log and the personal data before the old one can be retired.
+/// A node that has just stopped still counts as up for a few seconds.
+const RETIRE_TIMEOUT: Duration = Duration::from_secs(30);
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(300);
 const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 
-/// Checks that the other nodes have a quorum, and gives this machine the certificate of a new node. `members` are
-/// addresses that the settings may lack.
+/// Checks that the other nodes have a quorum, retires this machine's former node, and issues the certificate of a new
+/// one. `members` are addresses that the settings may lack.
 pub(super) async fn begin(
     installation: &Installation,
     settings: &mut Settings,
@@ -44,43 +45,73 @@ pub(super) async fn begin(
         .iter()
         .filter_map(|node| node["id"].as_u64());
     let new_id = certified.chain(listed).max().unwrap_or(1) + 1;
-    // Saved first, so that an interrupted run still retires the old node.
-    let old_id = *settings.replaces.get_or_insert(configuration::node_id(installation).0);
+    let old_id = settings
+        .replaces
+        .unwrap_or_else(|| configuration::node_id(installation).0);
+    Box::pin(retire(installation, settings, old_id)).await?;
+    settings.replaces = Some(old_id);
     installation.save_settings(settings)?;
     certificates::issue_for_new_node(installation, settings, new_id)?;
     print_stderr(format!("Joining as node {new_id}, in place of node {old_id}."));
     Ok(())
 }
 
-/// Retires the node that this machine was before it rejoined, if that is still to be done.
-pub(super) async fn finish(installation: &Installation, settings: &mut Settings) -> anyhow::Result<()> {
-    let Some(old_id) = settings.replaces else {
-        return Ok(());
-    };
-    let (old, new) = (old_id.to_string(), configuration::node_id(installation).0.to_string());
-    let deadline = Instant::now() + CATCH_UP_TIMEOUT;
-    while is_member(installation, settings, old_id).await? {
-        let shell = RootShell(installation, settings);
-        match shell.run("cluster replace", &[&old, "--with", &new]).await {
-            Ok(_) => break,
-            Err(error) if Instant::now() > deadline => {
-                return Err(error.context(format!(
-                    "node {old} is still a member; once node {new} has caught up, run setup again"
-                )));
+/// Removes the member with the id `old_id`, and any other at this machine's address, which the new node needs.
+async fn retire(installation: &Installation, settings: &Settings, old_id: u64) -> anyhow::Result<()> {
+    let (shell, address) = (RootShell(installation, settings), settings.listen.to_string());
+    let deadline = Instant::now() + RETIRE_TIMEOUT;
+    loop {
+        let status = provision::cluster_status(installation, settings).await?;
+        let status =
+            status.context("--rejoin: the other nodes have stopped responding; start them, and run it again")?;
+        let former = provision::array_items(&status["nodes"])
+            .iter()
+            .find(|node| node["leaving"] != true && (node["id"] == old_id || node["address"] == address.as_str()));
+        let Some(former) = former else {
+            return Ok(());
+        };
+        let id = former["id"].to_string();
+        let error = if former["up"] == true {
+            anyhow!("--rejoin: node {id} still runs; stop it first")
+        } else {
+            match shell.run("cluster remove", &[id.as_str()]).await {
+                Ok(_) => continue,
+                Err(error) => error.context(format!(
+                    "--rejoin: node {id} was not retired. If only it had some data, accept that loss with \
+                     `portcullis cluster remove {id} --force`, and rejoin again"
+                )),
             }
-            Err(_) => tokio::time::sleep(RETRY_INTERVAL).await,
+        };
+        if Instant::now() > deadline {
+            return Err(error);
         }
+        tokio::time::sleep(RETRY_INTERVAL).await;
+    }
+}
+
+/// Waits until a machine that rejoins is a voter. Until then, its configuration must name the other nodes.
+pub(super) async fn finish(installation: &Installation, settings: &mut Settings) -> anyhow::Result<()> {
+    if settings.replaces.is_none() {
+        return Ok(());
+    }
+    let id = configuration::node_id(installation).0;
+    let deadline = Instant::now() + CATCH_UP_TIMEOUT;
+    while !is_voter(installation, settings, id).await? {
+        ensure!(
+            Instant::now() < deadline,
+            "node {id} is not a voter yet; see its log, and run setup again once it has caught up"
+        );
+        tokio::time::sleep(RETRY_INTERVAL).await;
     }
     settings.replaces = None;
     installation.save_settings(settings)
 }
 
-/// A node counts as a member until the cluster says otherwise.
-async fn is_member(installation: &Installation, settings: &Settings, id: u64) -> anyhow::Result<bool> {
+async fn is_voter(installation: &Installation, settings: &Settings, id: u64) -> anyhow::Result<bool> {
     let status = provision::cluster_status(installation, settings).await?;
-    Ok(status.is_none_or(|status| {
+    Ok(status.is_some_and(|status| {
         provision::array_items(&status["nodes"])
             .iter()
-            .any(|node| node["id"] == id)
+            .any(|node| node["id"] == id && node["voter"] == true)
     }))
 }

@@ -396,11 +396,10 @@ async fn the_installation_grows_to_three_nodes_and_rejoins_them_after_losing_its
     site.run("cluster backup --data-dir site/data --to saved").await;
     let refusal = site.try_run("setup --dir site --rejoin").await.unwrap_err();
     assert!(refusal.contains("run setup without it"), "{refusal}");
-    site.wait_for("status", |status| status["health"] == "healthy").await;
+    site.run("cluster wait --timeout 1m").await;
     stop(setup).await;
 
     std::fs::remove_dir_all(site.path("site/data")).unwrap();
-    site.run("cluster wait --node 2 --timeout 1m").await;
     site.run(&format!("pki issue --dir {CA_DIR} person ben --days 1")).await;
     site.wait_for("access grant person/ben officer --reason test", |_| true)
         .await;
