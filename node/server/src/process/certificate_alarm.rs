@@ -24,6 +24,10 @@ const MAX_CAUSES: usize = 5;
 /// A certificate's holder, and its validity.
 type Certificate = (String, Validity);
 
+#[allow(
+    clippy::disallowed_methods,
+    reason = "TLS checks certificates against the system clock"
+)]
 pub(super) async fn watch(identity: Identity, node: NodeId, consensus: Consensus, stop: CancellationToken) {
     let change =
         move |ledger: &Ledger| alarm_change(ledger, node, &expiring(certificates(&identity), SystemTime::now()));
@@ -73,7 +77,15 @@ fn alarm_change(ledger: &Ledger, node: NodeId, expiring: &[Certificate]) -> Opti
         }
     });
     let cause = causes.find(|cause| ledger.is_new_alarm_cause(&alarm, cause))?;
-    Some(ClusterCommand::raise_alarm(alarm, cause))
+    // The causes of renewed certificates accumulate. Start again before they leave no room for the current ones.
+    let is_crowded = ledger
+        .alarms()
+        .get(&alarm)
+        .is_some_and(|known| known.returned_at.is_none() && known.causes().len() >= 2 * MAX_CAUSES);
+    Some(match is_crowded {
+        true => ClusterCommand::ClearAlarm { alarm },
+        false => ClusterCommand::raise_alarm(alarm, cause),
+    })
 }
 
 #[cfg(test)]
