@@ -314,7 +314,7 @@ async fn check_foreign_or_unrecoverable_snapshot_is_rejected(cluster: &Cluster, 
         restored_arg,
     ];
     let identity = ["--node-id", &victim, "--address", &address, "--cluster-id", CLUSTER];
-    portcullis(&[restore, identity].concat()).await;
+    portcullis(&[&restore[..], &identity[..]].concat()).await;
 
     let snapshot = files(&restored.join("snap")).unwrap().remove(0);
     fs::copy(&snapshot, stopped.join("snap").join("99999999999999999999.snap")).unwrap();
