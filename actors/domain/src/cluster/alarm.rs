@@ -307,7 +307,7 @@ impl AlarmKey {
     pub fn is_urgent(&self) -> bool {
         matches!(
             self.kind(),
-            "exit" | "late" | "radiation" | "transit" | "collector" | "scan" | "undelivered" | "recovery"
+            "exit" | "late" | "radiation" | "transit" | "collector" | "scan" | "undelivered" | "recovery" | "split"
         )
     }
 

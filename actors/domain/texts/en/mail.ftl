@@ -12,6 +12,7 @@ mail-kind-radiation = Radiation
 mail-kind-recovery = Recovery from a backup
 mail-kind-scan = Scan needs attention
 mail-kind-transit = Overdue transit
+mail-kind-split = Two clusters are running
 mail-kind-undelivered = Hold not delivered to a terminal
 mail-failed = urgent alarms cannot be sent by e-mail: { $cause }
 mail-off = e-mail is turned off; save the settings first

@@ -120,7 +120,7 @@ pub(crate) fn kind_and_subject(alarm: &pb::Alarm) -> (&str, &str) {
 
 fn priority_level(alarm: &pb::Alarm) -> u8 {
     match kind_and_subject(alarm).0 {
-        "exit" | "late" | "radiation" | "transit" | "collector" | "scan" | "undelivered" | "recovery" => 1,
+        "exit" | "late" | "radiation" | "transit" | "collector" | "scan" | "undelivered" | "recovery" | "split" => 1,
         "drift" | "storage" => 3,
         _ => 2,
     }

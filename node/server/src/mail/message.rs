@@ -66,6 +66,7 @@ fn kind_label(kind: &str) -> Detail {
         "recovery" => detail!("mail-kind-recovery"),
         "scan" => detail!("mail-kind-scan"),
         "transit" => detail!("mail-kind-transit"),
+        "split" => detail!("mail-kind-split"),
         "undelivered" => detail!("mail-kind-undelivered"),
         other => Detail::verbatim(other),
     }
