@@ -462,7 +462,7 @@ mod tests {
     use portcullis_domain::command::{ExternalBody, TargetingCommand};
     use portcullis_domain::evidence::Weights;
     use portcullis_domain::id::ClusterId;
-    use portcullis_domain::manifest::Manifest;
+    use portcullis_domain::manifest::{GoodsItem, Manifest};
     use portcullis_domain::policy::{Policy, SelectionPolicy};
     use portcullis_domain::selection::SelectionInputs;
     use portcullis_domain::selection::draw::SecretKey;
@@ -485,7 +485,15 @@ mod tests {
             };
             driver.activate_policy(policy).unwrap();
             driver.set_draw_key(&DRAW_KEY, Digest([6; 32])).unwrap();
-            let announcement = build::announcement("MSKU1234565".parse().unwrap(), "T1", Manifest::default());
+            let coffee = GoodsItem {
+                description: "green coffee".into(),
+                ..GoodsItem::default()
+            };
+            let manifest = Manifest {
+                goods: vec![coffee],
+                ..Manifest::default()
+            };
+            let announcement = build::announcement("MSKU1234565".parse().unwrap(), "T1", manifest);
             let no = driver.announce(announcement).unwrap();
             driver.record_manifest_weights(no, Weights::ZERO).unwrap();
             driver.select(no, &DRAW_KEY, SelectionInputs::default()).unwrap();
