@@ -28,6 +28,8 @@ const SWEEP_INTERVAL: Duration = Duration::from_secs(10);
 const READ_BATCH_ENTRIES: usize = 1024;
 /// Limits the disk load of scanning a long log.
 const MAX_ENTRIES_PER_SCAN: u64 = 64 * 1024;
+/// Closed inspections that are checked for readings together. Most share their pages of the log.
+const CLOSURES_PER_LOOKUP: usize = 512;
 /// Containers per deletion when reclaiming disk space.
 const RECLAIM_BATCH_SIZE: usize = 100;
 /// Containers per deletion when archiving. Limited because their readings may be held in memory.
@@ -343,39 +345,62 @@ async fn find_expired(
         until: from,
         ..ExpiredBatch::default()
     };
-    while expired.until < from + MAX_ENTRIES_PER_SCAN {
-        let entries = consensus.entries(expired.until, READ_BATCH_ENTRIES).await;
-        let entries = entries.map_err(|error| error.to_string())?;
-        if entries.is_empty() {
-            expired.complete = true;
+    loop {
+        let closures = scan_closures(consensus, &mut expired, from + MAX_ENTRIES_PER_SCAN, (cutoff, now)).await?;
+        if closures.is_empty() {
             return Ok(expired);
         }
-        for (entry, leaf) in entries {
-            if let Some(ReadingEvent::Closed(inspection, at)) =
-                decode_reading_event(&leaf).map_err(|error| error.to_string())?
-            {
-                // A future timestamp from a skewed clock would block the sweep until that time. Skip the inspection and
-                // retain its readings.
-                let valid_timestamp = at <= now;
-                if valid_timestamp && at >= cutoff {
-                    expired.complete = true;
-                    return Ok(expired);
-                }
-                let readings = match valid_timestamp {
-                    true => retained_readings(consensus, inspection, fate).await?,
-                    false => Vec::new(),
-                };
-                if !readings.is_empty() {
-                    if expired.inspections.len() == max {
-                        return Ok(expired);
-                    }
-                    expired.inspections.push((inspection, readings));
-                }
+        // Most containers are never scanned, and need not be rebuilt to learn their fate.
+        let inspections = closures.iter().map(|(_, inspection)| *inspection).collect();
+        let with_readings = consensus.inspections_with_readings(inspections).await;
+        let with_readings = with_readings.map_err(|error| error.to_string())?;
+        for (entry, inspection) in closures {
+            if !with_readings.contains(&inspection) {
+                continue;
             }
-            expired.until = entry + 1;
+            let readings = retained_readings(consensus, inspection, fate).await?;
+            if readings.is_empty() {
+                continue;
+            }
+            if expired.inspections.len() == max {
+                (expired.until, expired.complete) = (entry, false);
+                return Ok(expired);
+            }
+            expired.inspections.push((inspection, readings));
         }
     }
-    Ok(expired)
+}
+
+/// Advances `scan` over the next inspections that closed before `cutoff`, and returns each with its closing entry.
+/// Returns none once the scan is complete or has reached entry `end`.
+async fn scan_closures(
+    consensus: &Consensus,
+    scan: &mut ExpiredBatch,
+    end: u64,
+    (cutoff, now): (Timestamp, Timestamp),
+) -> Result<Vec<(u64, InspectionNo)>, String> {
+    let mut closures = Vec::new();
+    while !scan.complete && scan.until < end && closures.len() < CLOSURES_PER_LOOKUP {
+        let entries = consensus.entries(scan.until, READ_BATCH_ENTRIES).await;
+        let entries = entries.map_err(|error| error.to_string())?;
+        scan.complete = entries.is_empty();
+        for (entry, leaf) in entries {
+            // A future timestamp from a skewed clock would block the sweep until that time. Skip the inspection and
+            // retain its readings.
+            if let Some(ReadingEvent::Closed(inspection, at)) =
+                decode_reading_event(&leaf).map_err(|error| error.to_string())?
+                && at <= now
+            {
+                if at >= cutoff {
+                    scan.complete = true;
+                    break;
+                }
+                closures.push((entry, inspection));
+            }
+            scan.until = entry + 1;
+        }
+    }
+    Ok(closures)
 }
 
 /// Returns the digests of a closed inspection's readings. Empty if its fate differs or they were already deleted.
