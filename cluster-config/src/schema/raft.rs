@@ -41,7 +41,7 @@ section! {
         pub snapshot_every: u64 {
             Integer(10, 100_000_000), Value("10000"),
             "Log entries between snapshots, which is roughly what a node replays after a restart. Under load a \
-             snapshot is deferred until a lull, and one above 4 MiB until there is an entry for each 2 KiB of it, for up \
+             snapshot is deferred until a lull, and one above 4 MiB until there is an entry for each 4 KiB of it, for up \
              to ten times as many Raft entries. The busiest port writes 10,000 in 15 minutes.",
         }
     }

@@ -26,9 +26,9 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 const MAX_DEFERRAL_FACTOR: u64 = 10;
 /// Deferral also ends after this many decision log entries, which limits replay after a restart to a few seconds.
 const MAX_REPLAY_ENTRIES: u64 = 500_000;
-/// Loading this much of a snapshot takes roughly as long as replaying one decision log entry, so neither dominates a
-/// restart.
-const SNAPSHOT_BYTES_PER_ENTRY: u64 = 2048;
+/// Limits the snapshot bytes written per decision log entry. A lower value saves writes, but lengthens the replay after a
+/// restart in proportion to the ledger's size.
+const SNAPSHOT_BYTES_PER_ENTRY: u64 = 4096;
 /// A snapshot up to this size does not wait for the log to grow.
 const SMALL_SNAPSHOT_BYTES: u64 = 4 << 20;
 /// Delay before retrying a trigger that produced no snapshot. openraft ignores triggers until it has recorded the
@@ -151,8 +151,8 @@ mod tests {
     fn interval_grows_with_snapshot_size_up_to_a_limit() {
         let interval = |bytes| (1..).find(|entries| is_due(*entries, *entries, 10_000, false, bytes));
         assert_eq!(
-            [0, 20_000_000, 102_400_000, 500_000_000].map(interval),
-            [10_000, 10_000, 50_000, 100_000].map(Some)
+            [0, 40_000_000, 102_400_000, 500_000_000].map(interval),
+            [10_000, 10_000, 25_000, 100_000].map(Some)
         );
         assert!(is_due(10_000, MAX_REPLAY_ENTRIES, 10_000, false, u64::MAX));
     }
