@@ -9,6 +9,7 @@ pub mod legacy;
 mod value;
 
 use std::fmt;
+use std::sync::Arc;
 
 pub use self::catalogue::Catalogue;
 #[doc(hidden)]
@@ -39,9 +40,9 @@ macro_rules! detail {
     };
 }
 
-/// A message id with typed arguments, or a verbatim text. `Display` renders it in English.
+/// A message id with typed arguments, or a verbatim text. `Display` renders it in English. Cloning is O(1).
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Detail(Box<Content>);
+pub struct Detail(Arc<Content>);
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 enum Content {
@@ -55,7 +56,7 @@ impl Detail {
     pub fn new(id: &'static str) -> Self {
         assert!(is_name(id), "{id:?} is not a valid message id");
         let (id, arguments) = (Text::new_static(id), Vec::new());
-        Self(Box::new(Content::Typed { id, arguments }))
+        Self(Arc::new(Content::Typed { id, arguments }))
     }
 
     /// Adds an argument. One that is nested too deeply to decode is stored as text.
@@ -64,7 +65,7 @@ impl Detail {
         if value.depth() >= DEPTH_MAX {
             value = Value::Text(legacy::value_text(&value).into());
         }
-        if let Content::Typed { arguments, .. } = &mut *self.0 {
+        if let Content::Typed { arguments, .. } = Arc::make_mut(&mut self.0) {
             assert!(is_name(name) && arguments.len() < SHORT_MAX, "cannot add {name:?}");
             arguments.push((Text::new_static(name), value));
         }
@@ -76,7 +77,7 @@ impl Detail {
         let is_valid = |(name, value): &(Text, Value)| is_name(name) && value.depth() < DEPTH_MAX;
         let is_valid = is_name(id) && arguments.len() <= SHORT_MAX && arguments.iter().all(is_valid);
         is_valid.then(|| {
-            Self(Box::new(Content::Typed {
+            Self(Arc::new(Content::Typed {
                 id: id.into(),
                 arguments,
             }))
@@ -85,7 +86,7 @@ impl Detail {
 
     /// Wraps a text that has no message id: a caller's own words, or a detail stored before cluster version 7.
     pub fn verbatim(text: impl Into<String>) -> Self {
-        Self(Box::new(Content::Verbatim(text.into())))
+        Self(Arc::new(Content::Verbatim(text.into())))
     }
 
     /// Combines the text and `facts` fields of a finding, alarm, refusal or event.
@@ -95,9 +96,9 @@ impl Detail {
 
     /// Returns the English text and the `facts` field, which is `None` for a verbatim text.
     pub fn into_fields(self) -> (String, Option<Self>) {
-        match *self.0 {
-            Content::Verbatim(text) => (text, None),
-            Content::Typed { .. } => (self.to_string(), Some(self)),
+        match self.as_verbatim() {
+            Some(text) => (text.to_owned(), None),
+            None => (self.to_string(), Some(self)),
         }
     }
 
@@ -159,7 +160,7 @@ impl Detail {
     /// Cuts each text at the first character boundary from `len` bytes on. The first `len` bytes of the sentence do not
     /// change.
     pub fn shorten_texts(&mut self, len: usize) {
-        match &mut *self.0 {
+        match Arc::make_mut(&mut self.0) {
             Content::Typed { arguments, .. } => arguments.iter_mut().for_each(|(_, value)| value.shorten_texts(len)),
             Content::Verbatim(text) => text.truncate(boundary_from(text, len)),
         }

@@ -442,7 +442,11 @@ impl Canonical for Finding {
 impl Ord for Finding {
     fn cmp(&self, other: &Self) -> Ordering {
         let by_subject = (self.code, &self.field).cmp(&(other.code, &other.field));
-        by_subject.then_with(|| self.legacy_text().cmp(&other.legacy_text()))
+        // Equal facts have equal sentences, so they need no rendering.
+        if by_subject.is_ne() || (self.facts.is_some() && self.facts == other.facts) {
+            return by_subject;
+        }
+        self.legacy_text().cmp(&other.legacy_text())
     }
 }
 

@@ -10,6 +10,8 @@ use super::{Detail, Value, boundary_from};
 
 /// A separator is repeated for every item, so a caller must not be able to make it long.
 const SEPARATOR_MAX_BYTES: usize = 16;
+/// Most sentences fit without a reallocation.
+const SENTENCE_CAPACITY_BYTES: usize = 128;
 
 /// Loads the catalogue in a directory of `texts/`.
 macro_rules! embedded {
@@ -28,14 +30,65 @@ pub(super) static LEGACY: LazyLock<Catalogue> =
 
 /// The sentence patterns of one language, by message id.
 #[derive(Debug, Clone)]
-pub struct Catalogue(BTreeMap<&'static str, &'static str>);
+pub struct Catalogue {
+    /// Sorted by the id's length, then by the id, so that a search compares few strings.
+    patterns: Vec<(&'static str, Pattern)>,
+}
+
+/// A sentence pattern. It is parsed once, because a finding is rendered whenever it is decoded.
+#[derive(Debug, Clone)]
+struct Pattern {
+    source: &'static str,
+    parts: Vec<Part>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Part {
+    Literal(&'static str),
+    Argument(&'static str),
+    /// An argument that occurs earlier in the pattern too.
+    RepeatedArgument(&'static str),
+}
+
+impl Pattern {
+    fn parse(source: &'static str) -> Self {
+        let (mut parts, mut rest) = (Vec::new(), source);
+        while let Some((before, after)) = rest.split_once('{') {
+            let enclosed = |open: &str, close: &str| after.strip_prefix(open)?.split_once(close);
+            let (part, remainder) = match enclosed(" $", " }") {
+                Some((name, after)) if parts.contains(&Part::Argument(name)) => (Part::RepeatedArgument(name), after),
+                Some((name, after)) => (Part::Argument(name), after),
+                None => {
+                    let (literal, after) = enclosed("\"", "\"}").unwrap_or(("{", after));
+                    (Part::Literal(literal), after)
+                }
+            };
+            parts.extend([Part::Literal(before), part]);
+            rest = remainder;
+        }
+        parts.push(Part::Literal(rest));
+        Self { source, parts }
+    }
+}
 
 impl Catalogue {
     /// Parses the contents of catalogue files.
     pub fn new(files: &[&'static str]) -> Self {
         let lines = files.iter().flat_map(|file| file.lines());
         let entries = lines.filter(|line| !line.starts_with('#'));
-        Self(entries.filter_map(|line| line.split_once(" = ")).collect())
+        let entries = entries.filter_map(|line| line.split_once(" = "));
+        let sorted = BTreeMap::from_iter(entries.map(|(id, source)| ((id.len(), id), source)));
+        let patterns = sorted.into_iter().map(|((_, id), source)| (id, Pattern::parse(source)));
+        Self {
+            patterns: patterns.collect(),
+        }
+    }
+
+    fn pattern(&self, id: &str) -> Option<&Pattern> {
+        let found = self
+            .patterns
+            .binary_search_by(|(other, _)| (other.len(), *other).cmp(&(id.len(), id)));
+        found.ok().map(|index| &self.patterns[index].1)
     }
 
     /// Returns the English catalogue of findings, alarms and refusals.
@@ -45,17 +98,17 @@ impl Catalogue {
 
     /// Returns whether the catalogue has this message.
     pub fn contains(&self, id: &str) -> bool {
-        self.0.contains_key(id)
+        self.pattern(id).is_some()
     }
 
     /// Returns the sentence of a message that has no arguments.
     pub(crate) fn fixed_text(&self, detail: &Detail) -> &'static str {
-        self.0.get(detail.id()).copied().unwrap_or_default()
+        self.pattern(detail.id()).map_or("", |pattern| pattern.source)
     }
 
     /// Renders a detail. An unknown message, such as one from a newer release, is shown as its id and arguments.
     pub fn render(&self, detail: &Detail) -> String {
-        let mut text = String::new();
+        let mut text = String::with_capacity(SENTENCE_CAPACITY_BYTES);
         self.write_detail(detail, &mut text);
         text
     }
@@ -64,7 +117,7 @@ impl Catalogue {
         if let Some(text) = detail.as_verbatim() {
             return out.push_str(text);
         }
-        let Some(mut rest) = self.0.get(detail.id()).copied() else {
+        let Some(pattern) = self.pattern(detail.id()) else {
             out.push_str(detail.id());
             for (name, value) in detail.arguments() {
                 out.extend([" ", name.as_str(), "="]);
@@ -72,24 +125,20 @@ impl Catalogue {
             }
             return;
         };
-        let mut expanded = Vec::new();
-        while let Some((before, after)) = rest.split_once('{') {
-            out.push_str(before);
-            let enclosed = |open: &str, close: &str| after.strip_prefix(open)?.split_once(close);
-            rest = if let Some((name, after)) = enclosed(" $", " }") {
-                // Only texts and numbers can be repeated. Otherwise nesting would make the sentence grow exponentially.
-                if let Some(value) = detail.get(name).filter(|_| !expanded.contains(&name)) {
-                    self.write_value(value, out);
-                    expanded.extend((value.depth() > 0).then_some(name));
+        for part in &pattern.parts {
+            let value = match *part {
+                Part::Literal(text) => {
+                    out.push_str(text);
+                    continue;
                 }
-                after
-            } else {
-                let (literal, after) = enclosed("\"", "\"}").unwrap_or(("{", after));
-                out.push_str(literal);
-                after
+                Part::Argument(name) => detail.get(name),
+                // Only texts and numbers can be repeated. Otherwise nesting would make the sentence grow exponentially.
+                Part::RepeatedArgument(name) => detail.get(name).filter(|value| value.depth() == 0),
             };
+            if let Some(value) = value {
+                self.write_value(value, out);
+            }
         }
-        out.push_str(rest);
     }
 
     pub(super) fn write_value(&self, value: &Value, out: &mut String) {
@@ -116,7 +165,8 @@ mod tests {
 
     #[test]
     fn the_legacy_wording_is_frozen() {
-        let text = String::from_iter(LEGACY.0.iter().flat_map(|(id, pattern)| [*id, "\n", *pattern, "\n"]));
+        let sorted = BTreeMap::from_iter(LEGACY.patterns.iter().map(|(id, pattern)| (*id, pattern.source)));
+        let text = String::from_iter(sorted.into_iter().flat_map(|(id, source)| [id, "\n", source, "\n"]));
         assert_eq!(
             Digest::of(text.as_bytes()).to_string(),
             "e38ddc09d6bff45389ff8ec4d55d7d28f2b3a3c3dd2fa4d8bfcb0c78f40c60d7",

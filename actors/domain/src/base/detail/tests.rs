@@ -33,6 +33,21 @@ fn renders_arguments_as_text_and_never_as_a_pattern() {
 }
 
 #[test]
+fn a_brace_that_starts_no_placeable_is_text() {
+    let catalogue = Catalogue::new(&["a = {x} {\"{\"}{ $n } { $n"]);
+    assert_eq!(catalogue.render(&detail!("a", n = 2)), "{x} {2 { $n");
+}
+
+#[test]
+fn changing_a_clone_leaves_the_original_unchanged() {
+    let original = detail!("a", inner = Detail::verbatim("long"));
+    let mut changed = original.clone().with("n", Value::Flag(true));
+    changed.shorten_texts(1);
+    assert_eq!(changed.to_string(), "a inner=l n=true");
+    assert_eq!(original.to_string(), "a inner=long");
+}
+
+#[test]
 fn an_unknown_message_shows_all_its_arguments() {
     assert_eq!(sample().to_string(), "a count=3 m=+0.50 t=x f=true l=b");
 }
