@@ -305,7 +305,8 @@ impl Worker<'_> {
         let Some((_, secret)) = key.filter(|_| inputs.iter().any(Option::is_some)) else {
             return self.propose(ledger, batch);
         };
-        let proofs = inputs.into_iter().map(move |input| Some(secret.prove(&input?)));
+        let prove = secret.prover();
+        let proofs = inputs.into_iter().map(move |input| Some(prove(&input?)));
         let proofs = tokio::spawn(async move { block_in_place(|| Vec::from_iter(proofs)) });
         self.proving.push(Box::pin(async move {
             for (job, proof) in batch.iter_mut().zip(proofs.await.unwrap_or_default()) {

@@ -55,10 +55,13 @@ impl Budget {
         // The counts include this container. Riskier containers get the window's scans first, and tied containers split
         // the rest.
         let (mut total, mut riskier_count, mut tied_count) = (1, 0, 1);
-        for other in &self.recent {
-            total += 1;
-            riskier_count += i64::from(*other > risk);
-            tied_count += i64::from(*other == risk);
+        // Iterating over slices lets the compiler vectorise the comparisons.
+        for chunk in self.recent.leaves() {
+            for other in chunk {
+                total += 1;
+                riskier_count += i64::from(*other > risk);
+                tied_count += i64::from(*other == risk);
+            }
         }
         u32::try_from(((scanned_share_ppm * total - riskier_count * SCAN_COST) / tied_count).clamp(0, SCAN_COST))
             .unwrap_or(0)
@@ -217,6 +220,17 @@ mod tests {
                     "{scans} scans for {expected}"
                 );
             }
+        }
+    }
+
+    #[test]
+    fn every_risk_in_the_window_is_ranked_once() {
+        let (policy, mut budget) = (SelectionPolicy::with_budget(50_000), Budget::default());
+        for risk in 0..7000 {
+            // The last containers spend nothing, which evicts old risks early.
+            let category = (risk < 6000).then_some(BudgetCategory::Risk);
+            budget.record_container(&policy, risk, category);
+            assert!(budget.recent.leaves().flatten().eq(&budget.recent));
         }
     }
 

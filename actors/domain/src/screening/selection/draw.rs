@@ -6,6 +6,7 @@
 use std::fmt;
 
 use curve25519_dalek::edwards::CompressedEdwardsY;
+use curve25519_dalek::scalar::clamp_integer;
 use curve25519_dalek::traits::VartimeMultiscalarMul as _;
 use curve25519_dalek::{EdwardsPoint, Scalar};
 use sha2::{Digest as _, Sha512};
@@ -59,6 +60,30 @@ impl SecretKey {
             .prove(input)
             .expect("hashing to the curve fails with probability 2^-256");
         proof.encode_to_pi().try_into().expect("a proof has 80 bytes")
+    }
+
+    /// Returns a function that computes the same proofs as [`Self::prove`], for many inputs.
+    ///
+    /// Follows section 5.1. Unlike the library, it derives the public key once and compresses points together. All
+    /// arithmetic on the secret scalar `x` and the nonce `k` must take constant time.
+    pub fn prover(&self) -> impl Fn(&[u8]) -> Proof + use<> {
+        let (key, expanded): (PublicKey, [u8; 64]) = (self.public(), Sha512::digest(self.0).into());
+        let x = Scalar::from_bytes_mod_order(clamp_integer(std::array::from_fn(|at| expanded[at])));
+        move |input: &[u8]| {
+            let h = encode_to_curve(&key, input).expect("hashing to the curve fails with probability 2^-256");
+            let encoded_h = h.compress();
+            let nonce = Sha512::new_with_prefix(&expanded[32..]).chain_update(encoded_h.0);
+            let nonce: [u8; 64] = nonce.finalize().into();
+            let k = Scalar::from_bytes_mod_order_wide(&nonce);
+            let [gamma, u, v] = EdwardsPoint::compress_batch(&[x * h, EdwardsPoint::mul_base(&k), k * h]);
+            let challenge = hash(HashPurpose::Challenge, &[&key, &encoded_h.0, &gamma.0, &u.0, &v.0]);
+            let c = Scalar::from(u128::from_le_bytes(std::array::from_fn(|at| challenge[at])));
+            let mut proof = [0_u8; 80];
+            proof[..32].copy_from_slice(&gamma.0);
+            proof[32..48].copy_from_slice(&challenge[..16]);
+            proof[48..].copy_from_slice((k + c * x).as_bytes());
+            proof
+        }
     }
 }
 
@@ -193,6 +218,18 @@ mod tests {
             "90cf1df3b703cce59e2a35b925d411164068269d7b2d29f3301c03dd757876ff"
         );
         assert_eq!(verify(&public, b"other", &proof), None);
+    }
+
+    #[test]
+    fn the_prover_computes_the_same_proofs_as_the_library() {
+        for byte in 0..64 {
+            let secret = SecretKey([byte; 32]);
+            let prove = secret.prover();
+            for len in [0, 1, 40, 200] {
+                let input = vec![byte; len];
+                assert_eq!(prove(&input), secret.prove(&input));
+            }
+        }
     }
 
     #[test]
