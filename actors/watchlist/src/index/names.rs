@@ -27,6 +27,8 @@ const SPAN_BITS: u32 = NAME_BITS + POSITION_BITS + LENGTH_BITS;
 const OPTIONAL_KEY_SALT: u64 = 0x9e37_79b9_7f4a_7c15;
 /// XORed into keys that hash a word without its first letter.
 const TAIL_KEY_SALT: u64 = 0xc2b2_ae3d_27d4_eb4f;
+/// A binary search for one name costs about as much as reading this many postings.
+const POSTINGS_PER_SEARCH: usize = 16;
 
 /// A multimap that packs each key-value pair into eight bytes. Keys are truncated, so a lookup can return false
 /// positives.
@@ -65,16 +67,23 @@ impl<const VALUE_BITS: u32> PackedMultimap<VALUE_BITS> {
     }
 
     fn get(&self, key: u64) -> impl Iterator<Item = u64> {
+        self.pairs_for(key).iter().copied().map(Self::value)
+    }
+
+    fn value(pair: u64) -> u64 {
+        pair & ((1 << VALUE_BITS) - 1)
+    }
+
+    /// Returns the packed pairs with this key, sorted by value.
+    fn pairs_for(&self, key: u64) -> &[u64] {
         let truncated_key = Self::truncated_key(key);
         let bucket = match self.bucket_offsets.get(self.bucket(truncated_key)..) {
             Some(&[start, end, ..]) => &self.pairs[start as usize..end as usize],
             _ => &[],
         };
         let start = bucket.partition_point(|pair| pair >> VALUE_BITS < truncated_key);
-        let pairs = bucket[start..]
-            .iter()
-            .take_while(move |pair| *pair >> VALUE_BITS == truncated_key);
-        pairs.map(|pair| pair & ((1 << VALUE_BITS) - 1))
+        let end = bucket.partition_point(|pair| pair >> VALUE_BITS <= truncated_key);
+        &bucket[start..end]
     }
 }
 
@@ -217,12 +226,11 @@ impl NameIndex {
         &self.texts[self.terms[term].text_start as usize..end]
     }
 
-    /// Returns the name id and single-word mask of each occurrence of `term`.
-    fn occurrences(&self, term: usize) -> impl Iterator<Item = (usize, u32)> {
+    /// Returns the postings of `term`, sorted by name id.
+    fn occurrences(&self, term: usize) -> &[u32] {
         let next = self.terms.get(term + 1);
         let end = next.map_or(self.postings.len(), |next| next.postings_start as usize);
-        let postings = self.postings[self.terms[term].postings_start as usize..end].iter();
-        postings.map(|posting| ((posting >> POSITION_BITS) as usize, 1 << (posting % 32)))
+        &self.postings[self.terms[term].postings_start as usize..end]
     }
 
     /// Returns a superset of the ids of the names that score at least `threshold` against the passage, in unspecified
@@ -276,10 +284,11 @@ impl NameIndex {
         let terms = Vec::from_iter(
             terms.map(|same_term| (same_term[0].0, same_term.iter().fold(0, |set, (_, words)| set | words))),
         );
-        let mut candidate_ids = Vec::new();
+        let mut candidate_ids: Vec<usize> = Vec::new();
         // The first pass collects candidates. The second only adds minor words and short forms to the masks of those
         // candidates.
         for is_first_pass in [true, false] {
+            let wanted = (!is_first_pass).then(|| Vec::clone(&candidate_ids));
             let mut mark_pairable = |words: u32, (name, listed): (usize, u32)| {
                 let masks = &mut covered[name];
                 if masks.0 == 0 {
@@ -292,15 +301,17 @@ impl NameIndex {
             };
             let belongs_to_pass = |words: u32| is_first_pass == (words & !minor_words != 0);
             for &(key, words) in span_keys.iter().filter(|(_, words)| belongs_to_pass(*words)) {
-                for value in self.spans.get(key) {
-                    let (posting, length) = ((value >> LENGTH_BITS) as usize, value as usize % (1 << LENGTH_BITS));
-                    let start = posting % 32;
-                    mark_pairable(words, (posting >> POSITION_BITS, range_mask(start, start + length)));
-                }
+                let pairs = self.spans.pairs_for(key);
+                visit_postings(pairs, wanted.as_deref(), decode_span, |posting| {
+                    mark_pairable(words, posting)
+                });
             }
             let terms = terms.iter().filter(|(_, words)| belongs_to_pass(*words));
             for &(term, words) in terms.chain(short_forms.iter().filter(|_| !is_first_pass)) {
-                self.occurrences(term).for_each(|posting| mark_pairable(words, posting));
+                let postings = self.occurrences(term);
+                visit_postings(postings, wanted.as_deref(), decode_word, |posting| {
+                    mark_pairable(words, posting)
+                });
             }
         }
         candidate_ids.retain(|&name| {
@@ -382,5 +393,61 @@ impl NameIndex {
             .map(|term| term as usize)
             .filter(|term| edits(self.text(*term)).is_some()))
         .for_each(|term| visit(term, false));
+    }
+}
+
+/// Returns the name id and single-word mask of a term's posting.
+fn decode_word(posting: u32) -> (usize, u32) {
+    ((posting >> POSITION_BITS) as usize, 1 << (posting % 32))
+}
+
+/// Returns the name id and word mask of a pair in [`NameIndex::spans`].
+fn decode_span(pair: u64) -> (usize, u32) {
+    let value = PackedMultimap::<SPAN_BITS>::value(pair);
+    let (posting, length) = ((value >> LENGTH_BITS) as usize, value as usize % (1 << LENGTH_BITS));
+    let start = posting % 32;
+    (posting >> POSITION_BITS, range_mask(start, start + length))
+}
+
+/// Visits `postings`, which must be sorted by name id. May skip those of names that are not `wanted`, because a word such
+/// as "Trading" occurs in far more names than a query has candidates.
+fn visit_postings<T: Copy>(
+    postings: &[T],
+    wanted: Option<&[usize]>,
+    decode: impl Fn(T) -> (usize, u32),
+    mut visit: impl FnMut((usize, u32)),
+) {
+    let Some(names) = wanted.filter(|names| names.len() * POSTINGS_PER_SEARCH < postings.len()) else {
+        postings.iter().for_each(|posting| visit(decode(*posting)));
+        return;
+    };
+    for &name in names {
+        let start = postings.partition_point(|posting| decode(*posting).0 < name);
+        let rest = postings[start..].iter().map(|posting| decode(*posting));
+        rest.take_while(|(other, _)| *other == name).for_each(&mut visit);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::matching::query::Query;
+
+    #[test]
+    fn a_name_is_found_among_many_with_the_same_generic_words() {
+        let mut names = vec!["Brenholm General Trading Ltd"; 200];
+        let rare = [
+            (0, "Quenzan General Trading Ltd"),
+            (77, "Wexmek General Trading Ltd"),
+            (199, "Jortash General Trading Ltd"),
+        ];
+        for (id, name) in rare {
+            names[id] = name;
+        }
+        let index = NameIndex::new(names.into_iter().map(|name| (name, EntryKind::Organisation, false)));
+        for (id, name) in rare {
+            let query = Query::parse(name);
+            assert!(index.candidates(&query.passages[0], 100).contains(&id), "{name}");
+        }
     }
 }
