@@ -36,6 +36,8 @@ pub(super) struct Registration {
     pub(super) last_scan_at_ms: Option<u64>,
     /// The value of `last_scan_at_ms` at the time of the latest restore.
     pub(super) restored_until_ms: Option<u64>,
+    /// The scanner's declared sensors, or else those inferred from its scans. Empty if unknown.
+    pub(super) sensors: Vec<v1::Modality>,
 }
 
 /// Loads the signing key from the state directory, generating it on first use.
@@ -115,12 +117,14 @@ impl Sender {
             .definition
             .as_ref()
             .is_some_and(|registered| registered.lane.is_some());
+        let sensors = Vec::from_iter(found.sensors());
         let registration = |needs_signature| Registration {
             needs_signature,
             has_lane,
             cluster_id: listed.cluster_id,
             last_scan_at_ms: found.last_scan_at_ms,
             restored_until_ms: found.restored_until_ms,
+            sensors,
         };
         match (found.definition, own_key) {
             (None, _) => {

@@ -8,6 +8,9 @@ use std::path::PathBuf;
 
 use portcullis_command::failure::Failure;
 use portcullis_command::{files, time};
+use portcullis_domain::scan::FileKind;
+use portcullis_proto::v1::Modality;
+use portcullis_scans::record::kind_from_extension;
 
 use super::Folder;
 use crate::scanner::groups::ScanGroup;
@@ -27,6 +30,8 @@ pub(super) struct Recognition {
     /// When the cluster had recorded the scanner's last scan at the first contact.
     last_scan_ms: Option<u64>,
     restored_until_ms: Option<u64>,
+    /// As of the first contact, because the cluster may infer further sensors from the scans of a wrong folder.
+    sensors: Vec<Modality>,
     is_frozen: bool,
     is_recognised: bool,
     /// The last listing may have been of another folder, so it says nothing about the backlog.
@@ -40,9 +45,20 @@ impl Recognition {
             self.cluster_id.clone_from(&registration.cluster_id);
             self.last_scan_ms = registration.last_scan_at_ms;
             self.restored_until_ms = registration.restored_until_ms;
+            self.sensors.clone_from(&registration.sensors);
             self.is_recognised = false;
         }
         self.is_frozen = is_frozen;
+    }
+
+    /// Returns whether the scanner's sensors could have written a file of this type.
+    fn fits_sensors(&self, entry: &Entry) -> bool {
+        let writers: &[Modality] = match kind_from_extension(&entry.name) {
+            FileKind::Image => &[Modality::Radiography, Modality::Ocr],
+            FileKind::Portal => &[Modality::Radiation],
+            _ => return true,
+        };
+        self.sensors.is_empty() || writers.iter().any(|sensor| self.sensors.contains(sensor))
     }
 }
 
@@ -99,11 +115,12 @@ impl Folder {
         let since_ms = last_scan_ms.min(time::now()).saturating_sub(RECORDING_DELAY_MS);
         let (is_frozen, restored_until_ms) = (self.recognition.is_frozen, self.recognition.restored_until_ms);
         let (logs, journal, records) = (&self.logs, &self.journal, &mut self.record_cache);
+        let recognition = &self.recognition;
         // A retired log is known only to the journal.
         let mut is_scan = |entry: &Entry| {
             logs.contains(entry)
                 || restored_until_ms.is_some_and(|until| journal.was_submitted_before(entry, until))
-                || records.is_scan_file(entry, scanner)
+                || (recognition.fits_sensors(entry) && records.is_scan_file(entry, scanner))
         };
         // Outside a freeze any new scan counts, so that a device with a wrong clock does not stay out of service.
         pending

@@ -37,6 +37,7 @@ impl SteppedFolder {
                 cluster_id: "stepped".to_owned(),
                 last_scan_at_ms: Some(1),
                 restored_until_ms: None,
+                sensors: Vec::new(),
             };
             let mut folder = Folder::new(Journal::open(&settings.state_dir, &scanner.name, 0)?);
             folder.journal.bind_to_cluster(&registration)?;

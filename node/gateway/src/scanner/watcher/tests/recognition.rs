@@ -45,6 +45,25 @@ fn frozen_cluster_needs_its_last_scan_or_a_later_one() {
 }
 
 #[test]
+fn file_of_another_kind_of_device_does_not_show_the_folder() {
+    use v1::Modality::{Ocr, Radiation, Radiography, Weighbridge};
+    for (sensors, name, is_recognised) in [
+        (vec![Radiation], "a.png", false),
+        (vec![Weighbridge], "a.png", false),
+        (vec![Radiography], "a.n42", false),
+        (vec![Radiography], "a.png", true),
+        (vec![Ocr], "a.jpg", true),
+        (vec![Radiography, Radiation], "a.n42", true),
+    ] {
+        let mut fixture = Fixture::new("", 0);
+        fixture.registration.sensors.clone_from(&sensors);
+        fixture.connect(Some(time::now()), true);
+        fixture.append(name, "content");
+        assert_eq!(fixture.is_recognised(), is_recognised, "{name} of {sensors:?}");
+    }
+}
+
+#[test]
 fn ticket_table_shows_the_folder() {
     let mut fixture = Fixture::new(MAPPING, 0);
     fixture.connect(Some(time::now()), true);
