@@ -1,12 +1,14 @@
 //! Tests installed scanners that are assigned to lanes, through the CLI, on three nodes with TLS.
 
 use std::fs;
+use std::process::Stdio;
 
 use portcullis_command::time;
 use serde_json::{Value, json};
 
+use crate::drills::{wait_until_drill_can_start, write_custom_drill};
 use crate::scanners::{ScannerSite, run_as, wait_for_case};
-use crate::support::{CommandOutput, eventually};
+use crate::support::{CommandOutput, eventually, portcullis_process};
 use crate::tls_cluster::{TestSeaport, run};
 
 const ANA: &str = "person-ana";
@@ -523,4 +525,42 @@ async fn identifying_a_misread_pass_moves_all_its_records_and_closes_its_case() 
         wait_for_case(&port, &misread, |case| case["stage"] == "closed").await;
     }
     verify_audit_packs(&port).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: scanners"]
+async fn a_scan_that_waits_for_disk_space_raises_an_alarm_and_suspends_a_later_visit() {
+    let (port, site) = port_with_scanner().await;
+    // The other nodes have room, but the gateway does not know them.
+    let _gateway = site.start_gateway(&port, &port.addresses[..1]);
+    let directory = tempfile::tempdir().unwrap();
+    let fault = "[[faults]]\ndoes = \"full-disk\"\non = \"node-1\"\nlasts_s = 120";
+    let plan = write_custom_drill(directory.path(), fault);
+    let (identity, endpoints) = (port.path(&format!("{ANA}.pem")), port.addresses.join(","));
+    let arguments = [plan.as_str(), "--identity", &identity, "--endpoint", &endpoints];
+    wait_until_drill_can_start(&arguments).await;
+    let mut drill = portcullis_process()
+        .args(["drill", "run"])
+        .args(arguments)
+        .stdout(Stdio::null())
+        .spawn()
+        .unwrap();
+    wait_for_alarm(&port, "disk:1", Some("")).await;
+
+    let image = repository_file("docs/samples/hidden.png");
+    fs::copy(image, site.folder.join(format!("{CONTAINER}.png"))).unwrap();
+    wait_for_alarm(&port, "refused:T1", Some("the disk of node-1 is almost full")).await;
+    let declaration = repository_file("docs/samples/declaration.xml");
+    let announce = format!("announce --declaration {declaration} --terminal T1");
+    run_as(&port, "system-tos-1", &announce).await.ok_json();
+    let is_suspended = |case: &Value| {
+        let mut conditions = case["release_gate"].as_array().into_iter().flatten();
+        conditions.any(|condition| condition["kind"] == "doubt")
+    };
+    let case = wait_for_case(&port, CONTAINER, is_suspended).await;
+    assert!(case["scans"][0].is_null(), "{case}");
+
+    // The fault ends with the drill.
+    drill.kill().await.unwrap();
+    wait_for_case(&port, CONTAINER, |case| case["scans"][0].is_object()).await;
 }

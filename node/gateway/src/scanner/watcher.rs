@@ -88,8 +88,23 @@ struct Pending {
     failures: u32,
     /// The number of accepted submissions that omitted some files.
     partial_uploads: u32,
-    /// The nodes had no disk space for this scan.
-    was_refused_for_space: bool,
+    space_refusals: SpaceRefusals,
+}
+
+/// How often and when the nodes had no disk space for a scan. Scans are offered in ascending order.
+///
+/// A node reports a scan when it refuses it for the second time, and suspends a visit only if it is open at a refusal.
+/// So every scan is offered twice, and after that they take turns.
+#[derive(Debug, Default, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct SpaceRefusals {
+    is_repeated: bool,
+    latest_at: Option<Instant>,
+}
+
+impl SpaceRefusals {
+    fn record(&mut self, now: Instant) {
+        self.is_repeated = self.latest_at.replace(now).is_some();
+    }
 }
 
 pub(super) struct Watcher<'a> {
@@ -275,7 +290,7 @@ impl Folder {
                 },
                 failures: 0,
                 partial_uploads: 0,
-                was_refused_for_space: false,
+                space_refusals: SpaceRefusals::default(),
             });
             self.pending.insert(key, pending);
         }
@@ -368,8 +383,8 @@ impl<'a> Watcher<'a> {
             let pending = |group: &ScanGroup| &folder.pending[&group.fingerprints()];
             let (mut due, partial): (Vec<_>, Vec<_>) =
                 groups.into_iter().partition(|scan| pending(scan).partial_uploads == 0);
-            // A failure ends the round. Offer every scan once, so that a full node can suspend every release.
-            due.sort_by_cached_key(|scan| pending(scan).was_refused_for_space);
+            // A failure ends the round. Scans take turns, so that a full node can suspend every release.
+            due.sort_by_cached_key(|scan| pending(scan).space_refusals);
             due.extend(partial.into_iter().find(|scan| pending(scan).not_before <= started_at));
             let mut published_at = Instant::now();
             for group in due {
@@ -452,7 +467,9 @@ impl<'a> Watcher<'a> {
                 let is_busy = failure.reason.as_deref() == Some("LANE_BUSY");
                 let fewer_files_may_help = failure.exit != Exit::Denied && !is_busy;
                 // A full disk has the same reason, but makes the node unavailable.
-                pending.was_refused_for_space |= is_busy && failure.exit == Exit::Unreachable;
+                if is_busy && failure.exit == Exit::Unreachable {
+                    pending.space_refusals.record(Instant::now());
+                }
                 pending.failures +=
                     u32::from(self.sender.check_registration(&self.scanner.name).await.is_ok() && fewer_files_may_help);
                 failure.what = format!("{name} stays in the folder: {}", failure.what);

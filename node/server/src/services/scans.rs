@@ -1,6 +1,7 @@
 //! The scan service: installed scanners, the intake of their records, and officers' access to them.
 
 mod analysis;
+mod full_disk;
 mod heartbeats;
 mod identify;
 mod ids;
@@ -49,6 +50,7 @@ pub(super) struct Scans {
     /// A record of a trailer with several containers is interpreted once per container. This caches the record's
     /// revision and decoded files between those calls, so that the files are decoded only once.
     last_trailer: Mutex<Option<(Digest, Originals)>>,
+    refused_records: full_disk::RefusedRecords,
 }
 
 impl Scans {
@@ -61,6 +63,7 @@ impl Scans {
             models: ModelCache::default(),
             decode_slots: Semaphore::new(MAX_CONCURRENT_SCANS),
             last_trailer: Mutex::default(),
+            refused_records: full_disk::RefusedRecords::default(),
         });
         let (tasks, stop) = (scans.core.heartbeats.tasks(), &scans.core.stop);
         supervise!(tasks, "scan-reanalysis", stop, [scans], async move {

@@ -39,6 +39,7 @@ impl Fixture {
             cluster_id: "first".to_owned(),
             last_scan_at_ms: Some(10),
             restored_until_ms: None,
+            sensors: Vec::new(),
         };
         folder.journal.bind_to_cluster(&registration).unwrap();
         Self {
@@ -281,4 +282,18 @@ fn mapping_time_zone_overrides_gateway_time_zone() {
         Some((read_in_zone("UTC"), true))
     );
     assert_eq!(load("Mars", ""), None);
+}
+
+#[test]
+fn scans_refused_for_space_are_offered_twice_and_then_take_turns() {
+    let (mut scans, start) = (vec![SpaceRefusals::default(); 2], Instant::now());
+    let offered = Vec::from_iter((0..10).map(|second| {
+        if second == 5 {
+            scans.push(SpaceRefusals::default());
+        }
+        let next = (0..scans.len()).min_by_key(|index| scans[*index]).unwrap();
+        scans[next].record(start + Duration::from_secs(second));
+        next
+    }));
+    assert_eq!(offered, [0, 1, 0, 1, 0, 2, 2, 1, 0, 2]);
 }

@@ -100,7 +100,7 @@ impl Scans {
         check_terminal(&ledger, rpc, roles, &spec.terminal)?;
         let signed = submitter == Submitter::Gateway && check_signature(spec, &submission, &request.signature)?;
         if let Err(status) = self.check_disk_space(&submission, submitter) {
-            Box::pin(self.core.personal.report_full_disk(&submission.containers)).await;
+            Box::pin(self.report_waiting_scan(&submission, &spec.terminal)).await;
             return Err(status);
         }
 
