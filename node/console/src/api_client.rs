@@ -35,7 +35,7 @@ use tonic::{Code, Status};
 use tower::{Service, ServiceExt as _};
 
 use crate::Backend;
-use crate::browser::session_secret;
+use crate::browser::{is_encrypted, session_secret};
 
 /// How long one page retries during a leader election or a network partition.
 const RETRY_TIMEOUT: Duration = Duration::from_secs(5);
@@ -148,7 +148,7 @@ where
     type Rejection = Infallible;
 
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Infallible> {
-        let secret = session_secret(&parts.headers);
+        let secret = session_secret(&parts.headers, is_encrypted(&parts.extensions));
         // Background refreshes are retried by the page's script, not here.
         let is_background = parts.uri.path().starts_with("/live/");
         Ok(Self {

@@ -2,24 +2,19 @@
 
 use axum::extract::Request;
 use axum::http::header::{CACHE_CONTROL, CONTENT_SECURITY_POLICY, COOKIE, HOST, ORIGIN, REFERRER_POLICY, SET_COOKIE};
-use axum::http::header::{X_CONTENT_TYPE_OPTIONS, X_FRAME_OPTIONS};
+use axum::http::header::{USER_AGENT, X_CONTENT_TYPE_OPTIONS, X_FRAME_OPTIONS};
 use axum::http::uri::Scheme;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode};
 use axum::middleware::Next;
 use axum::response::{AppendHeaders, IntoResponse as _, Response};
 
-/// Holds the session secret. Nodes before 0.7 know only this cookie.
+/// Holds the session secret. Scripts and nodes before 0.7 may know only this cookie.
 const SESSION_COOKIE: &str = "portcullis-session";
 /// A copy of the session cookie under TLS. Browsers let no other host of the same domain set a name with this prefix.
 const HOST_SESSION_COOKIE: &str = "__Host-portcullis-session";
 
 /// Returns the value of a request cookie, unless it is absent or empty.
 pub(crate) fn cookie<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
-    cookie_values(headers, name).next().filter(|value| !value.is_empty())
-}
-
-/// Returns the values of all request cookies with this name. Cookies for different domains or paths can share a name.
-fn cookie_values<'a>(headers: &'a HeaderMap, name: &str) -> impl Iterator<Item = &'a str> {
     let cookie_headers = headers
         .get_all(COOKIE)
         .into_iter()
@@ -27,19 +22,25 @@ fn cookie_values<'a>(headers: &'a HeaderMap, name: &str) -> impl Iterator<Item =
     let pairs = cookie_headers
         .flat_map(|value| value.split(';'))
         .filter_map(|pair| pair.trim().split_once('='));
-    pairs.filter(move |(key, _)| *key == name).map(|(_, value)| value)
+    let found = pairs.into_iter().find(|(key, _)| *key == name);
+    found.map(|(_, value)| value).filter(|value| !value.is_empty())
 }
 
-/// Returns the session secret of a request.
-///
-/// The prefixed cookie takes precedence over one that another host has added. It is outdated if its unprefixed copy
-/// was replaced, which a login on an older node does during a rolling upgrade.
-pub(crate) fn session_secret(headers: &HeaderMap) -> Option<&str> {
+/// Returns the session secret of a request. Under TLS, a browser's unprefixed cookie is ignored, because another host
+/// of the same domain may have set it.
+pub(crate) fn session_secret(headers: &HeaderMap, encrypted: bool) -> Option<&str> {
     let prefixed = cookie(headers, HOST_SESSION_COOKIE);
-    match cookie_values(headers, SESSION_COOKIE).any(|value| Some(value) == prefixed) {
+    match encrypted && is_browser(headers) {
         true => prefixed,
         false => cookie(headers, SESSION_COOKIE).or(prefixed),
     }
+}
+
+/// Returns whether a browser sent the request. Pages cannot remove `Sec-Fetch-Site`, and browsers that are too old to
+/// send it are recognised by their `User-Agent`.
+fn is_browser(headers: &HeaderMap) -> bool {
+    let agent = headers.get(USER_AGENT);
+    headers.contains_key("sec-fetch-site") || agent.is_some_and(|agent| agent.as_bytes().starts_with(b"Mozilla/"))
 }
 
 /// Builds the headers that store a session secret in the browser. An empty secret deletes it.
@@ -162,20 +163,24 @@ mod tests {
     }
 
     #[test]
-    fn session_is_read_under_either_name_and_cannot_be_shadowed() {
-        for cookies in [
-            "portcullis-session=own",
-            "__Host-portcullis-session=own",
-            "portcullis-session=planted; portcullis-session=own; __Host-portcullis-session=own",
-            "__Host-portcullis-session=outdated; portcullis-session=own",
-        ] {
-            assert_eq!(
-                session_secret(&headers(&[("cookie", cookies)])),
-                Some("own"),
-                "{cookies}"
-            );
+    fn browser_under_tls_cannot_use_a_planted_session() {
+        for browser in [("sec-fetch-site", "none"), ("user-agent", "Mozilla/5.0 (Macintosh)")] {
+            let planted = headers(&[browser, ("cookie", "portcullis-session=planted")]);
+            assert_eq!(session_secret(&planted, true), None);
+            let cookies = "portcullis-session=planted; __Host-portcullis-session=own";
+            let both = headers(&[browser, ("cookie", cookies)]);
+            assert_eq!(session_secret(&both, true), Some("own"));
         }
-        assert_eq!(session_secret(&HeaderMap::new()), None);
+    }
+
+    #[test]
+    fn scripts_and_local_browsers_can_use_the_unprefixed_session() {
+        for cookies in ["portcullis-session=own", "__Host-portcullis-session=own"] {
+            let script = headers(&[("user-agent", "curl/8.5.0"), ("cookie", cookies)]);
+            assert_eq!(session_secret(&script, true), Some("own"));
+        }
+        let browser = headers(&[("sec-fetch-site", "none"), ("cookie", "portcullis-session=own")]);
+        assert_eq!(session_secret(&browser, false), Some("own"));
     }
 
     #[test]
