@@ -482,7 +482,13 @@ async fn check_node_exits_on_full_disk_and_recovers(
             assert_eq!(filled.unwrap_err().kind(), std::io::ErrorKind::StorageFull);
         };
         fill();
-        tokio::time::sleep(Duration::from_secs(3)).await;
+        let victim = &cluster.nodes[&VICTIM];
+        eventually("the victim releases its reserve", TIMEOUT, async || {
+            let has_released = victim.stderr().contains("released its reserve");
+            has_released.then_some(()).ok_or_else(|| victim.stderr_tail())
+        })
+        .await
+        .unwrap();
         fill();
     }
 
