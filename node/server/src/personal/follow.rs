@@ -17,6 +17,7 @@ use portcullis_domain::version::{Rule, Version};
 use portcullis_domain::visit::{Cause, StopKey, StopTarget};
 use portcullis_domain::webhook::WebhookChange;
 use portcullis_personal::{Change, Cursor, Store};
+use tokio::sync::watch;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
@@ -26,6 +27,10 @@ use crate::tasks;
 
 /// The pause between batches, which groups writes. Skipped while a query is waiting.
 const BATCH_PAUSE: Duration = Duration::from_millis(50);
+/// Replaces `BATCH_PAUSE` after a batch with at least `BUSY_MIN_CHANGES`. Every transaction rewrites the last pages of
+/// a dozen tables and indexes, however few rows it adds.
+const BUSY_BATCH_PAUSE: Duration = Duration::from_millis(200);
+const BUSY_MIN_CHANGES: usize = 128;
 /// A replica that is this many entries behind does not pause.
 const SKIP_PAUSE_LAG: u64 = 256;
 /// The cursor is saved after this many entries even if nothing changed.
@@ -103,7 +108,8 @@ impl Consumer for LogApplier {
             }
             tokio::task::coop::consume_budget().await;
         }
-        if !changes.is_empty()
+        let change_count = changes.len();
+        if change_count > 0
             || cursor.linking != self.saved_cursor.linking
             || next > self.saved_cursor.next + MAX_UNSAVED_ENTRIES
         {
@@ -126,14 +132,19 @@ impl Consumer for LogApplier {
         tasks::set_cursor(next);
         let log_size = *shared.consensus.watch_log_size().borrow();
         if log_size < next + SKIP_PAUSE_LAG {
-            let _ = timeout(
-                BATCH_PAUSE,
-                shared.awaited_log_size.subscribe().wait_for(|awaited| *awaited > next),
-            )
-            .await;
+            pause_after_batch(change_count, next, shared.awaited_log_size.subscribe()).await;
         }
         Ok(())
     }
+}
+
+/// Lets log entries accumulate for the next batch. Returns early if a query waits for entry `next` or a later one.
+async fn pause_after_batch(change_count: usize, next: u64, mut awaited_log_size: watch::Receiver<u64>) {
+    let pause = match change_count {
+        BUSY_MIN_CHANGES.. => BUSY_BATCH_PAUSE,
+        _ => BATCH_PAUSE,
+    };
+    let _ = timeout(pause, awaited_log_size.wait_for(|awaited| *awaited > next)).await;
 }
 
 /// Returns the store changes that an event causes. Applies from cluster version 3.
@@ -357,6 +368,19 @@ mod tests {
     use portcullis_domain::visit::{Agency, Collector};
 
     use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn busy_replica_pauses_longer_unless_a_query_waits() {
+        for (change_count, awaited, expected) in [
+            (3, 10, BATCH_PAUSE),
+            (BUSY_MIN_CHANGES, 10, BUSY_BATCH_PAUSE),
+            (BUSY_MIN_CHANGES, 11, Duration::ZERO),
+        ] {
+            let (awaited_log_size, started) = (watch::Sender::new(awaited), tokio::time::Instant::now());
+            pause_after_batch(change_count, 10, awaited_log_size.subscribe()).await;
+            assert_eq!(started.elapsed(), expected);
+        }
+    }
 
     #[test]
     fn collector_is_linked_to_its_inspection_or_stored_standalone() {

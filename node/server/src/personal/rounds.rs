@@ -12,8 +12,9 @@ use super::not_stored;
 /// The next round starts after this time even if the current one is unfinished, for example because of a slow remote
 /// zone.
 const MAX_ROUND_WAIT: Duration = Duration::from_millis(100);
-/// How long a round waits to reach its target size.
-const MAX_FILL_WAIT: Duration = Duration::from_millis(10);
+/// How long a round waits to reach its target size. A saturated node needs about this long to receive that many calls,
+/// and smaller rounds would slow it down further.
+const MAX_FILL_WAIT: Duration = Duration::from_millis(25);
 
 type Call<T> = (T, oneshot::Sender<Result<(), Status>>);
 
@@ -133,6 +134,11 @@ mod tests {
             rounds_of(&[0, 4, 8, 50], 2, 1).await,
             ["[0, 4]", "[0, 4]", "[8]", "[50]"]
         );
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn calls_that_arrive_slowly_still_fill_a_round() {
+        assert_eq!(rounds_of(&[0, 12, 24], 3, 1).await, ["[0, 12, 24]"; 3]);
     }
 
     #[tokio::test(start_paused = true)]
