@@ -1,9 +1,13 @@
 //! Recently ended visits and retracted declarations, against which late documents and finds are checked.
 
+use std::sync::Arc;
+
 use imbl::{OrdMap, Vector};
 
 use super::dictionaries::{Dictionaries, Group};
-use crate::base::codec::{Canonical, CodecError, Reader, canonical, from_bytes, put_tagged, take_tagged, to_bytes};
+use crate::base::codec::{
+    Canonical, CodecError, Reader, canonical, from_bytes, put_len, put_tagged, take_tagged, to_bytes,
+};
 use crate::base::finding::{Finding, FindingCode, is_exercise};
 use crate::base::id::{Digest, InspectionNo, TerminalId, Timestamp};
 use crate::base::version::Rule;
@@ -53,7 +57,42 @@ struct Record {
     documents: Vec<u8>,
 }
 
-canonical!(struct Record { inspection, at, end_reason, documents });
+/// Encoded field by field. The documents are a large part of a snapshot, so they are copied as one block.
+impl Canonical for Record {
+    fn put(&self, out: &mut Vec<u8>) {
+        self.inspection.put(out);
+        self.at.put(out);
+        self.end_reason.put(out);
+        put_len(self.documents.len(), out);
+        out.extend_from_slice(&self.documents);
+    }
+
+    fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
+        Ok(Self {
+            inspection: Canonical::take(from)?,
+            at: Canonical::take(from)?,
+            end_reason: Canonical::take(from)?,
+            documents: {
+                let len = u32::take(from)? as usize;
+                from.take(len, "list")?.to_vec()
+            },
+        })
+    }
+}
+
+/// Encoded in the same way as a `Vec`.
+impl Canonical for Arc<[Record]> {
+    fn put(&self, out: &mut Vec<u8>) {
+        put_len(self.len(), out);
+        for record in self.iter() {
+            record.put(out);
+        }
+    }
+
+    fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
+        Vec::<Record>::take(from).map(Self::from)
+    }
+}
 
 struct Documents {
     routing: Routing,
@@ -111,8 +150,8 @@ impl EndedVisit {
 /// Recently ended visits and retracted documents, by container. Empty before cluster version 4. Cloning is O(1).
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(in crate::ledger) struct History {
-    /// Oldest first.
-    records: OrdMap<EquipmentId, Vec<Record>>,
+    /// Oldest first. Shared, because changing a map that has a clone copies all neighbouring values.
+    records: OrdMap<EquipmentId, Arc<[Record]>>,
     expiry_queue: Vector<(Timestamp, EquipmentId)>,
     /// When each terminal last reported the gate-in of an export.
     pub(in crate::ledger) last_export_gate_ins: OrdMap<TerminalId, Timestamp>,
@@ -179,7 +218,11 @@ impl History {
         report: RecordedReport,
         max_reports: usize,
     ) {
-        let mut records = self.records.get_mut(equipment).into_iter().flatten();
+        let mut records = self
+            .records
+            .get_mut(equipment)
+            .into_iter()
+            .flat_map(|stored| Arc::make_mut(stored).iter_mut());
         if let Some(record) =
             records.find(|stored| stored.inspection == no && stored.end_reason != EndReason::Retracted)
             && let Some(mut documents) = record
@@ -193,7 +236,10 @@ impl History {
 
     fn add(&mut self, equipment: &EquipmentId, record: Record, now: Timestamp) {
         let mut release = |removed: Record| self.dictionaries.release(&removed.documents);
-        let records = self.records.entry(equipment.clone()).or_default();
+        let mut records = self
+            .records
+            .get(equipment)
+            .map_or_else(Vec::new, |stored| stored.to_vec());
         if matches!(record.end_reason, EndReason::Left | EndReason::PresumedLeft) {
             records
                 .extract_if(.., |stored| stored.end_reason == EndReason::Retracted)
@@ -202,8 +248,8 @@ impl History {
         if records.len() >= RECORDS_MAX {
             release(records.remove(0));
         }
-        records.reserve_exact(1);
         records.push(record);
+        self.records.insert(equipment.clone(), records.into());
         self.expiry_queue.push_back((now, equipment.clone()));
         // A timestamp far in the future came from a wrong clock. It also counts as expired, so that it cannot block the
         // queue.
@@ -211,12 +257,15 @@ impl History {
         while self.expiry_queue.front().is_some_and(|(at, _)| has_expired(*at))
             && let Some((_, equipment)) = self.expiry_queue.pop_front()
         {
-            let mut records = self.records.remove(&equipment).unwrap_or_default();
+            let mut records = self
+                .records
+                .remove(&equipment)
+                .map_or_else(Vec::new, |stored| stored.to_vec());
             records
                 .extract_if(.., |stored| has_expired(stored.at))
                 .for_each(&mut release);
             if !records.is_empty() {
-                self.records.insert(equipment, records);
+                self.records.insert(equipment, records.into());
             }
         }
     }
@@ -279,7 +328,12 @@ impl Ledger {
     }
 
     fn history_records(&self, equipment: &EquipmentId, end_reasons: &[EndReason]) -> impl Iterator<Item = &Record> {
-        let all = self.history.records.get(equipment).into_iter().flatten();
+        let all = self
+            .history
+            .records
+            .get(equipment)
+            .into_iter()
+            .flat_map(|stored| stored.iter());
         all.filter(move |record| {
             end_reasons.contains(&record.end_reason) && self.now.millis_since(record.at) <= RETENTION_MS
         })
@@ -443,5 +497,42 @@ impl Ledger {
             None => detail!("late-find-bills-unstopped"),
         };
         self.raise_late_alarm(position, no, equipment, cause);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn record(no: u64) -> Record {
+        Record {
+            inspection: InspectionNo(no),
+            at: Timestamp(9),
+            end_reason: EndReason::Left,
+            documents: vec![0, 5, 6],
+        }
+    }
+
+    #[test]
+    fn clone_shares_the_records_of_unchanged_containers() {
+        let [first, second] = ["A1", "A2"].map(|text| EquipmentId::new(text).unwrap());
+        let mut history = History::default();
+        history.add(&first, record(1), Timestamp(9));
+        let before = history.clone();
+        history.add(&second, record(2), Timestamp(9));
+        assert!(Arc::ptr_eq(
+            before.records.get(&first).unwrap(),
+            history.records.get(&first).unwrap()
+        ));
+        assert!(!before.records.contains_key(&second));
+    }
+
+    #[test]
+    fn records_keep_their_released_encoding() {
+        let records: Arc<[Record]> = Arc::from([record(7)]);
+        let bytes = to_bytes(&vec![((7_u64, 9_u64), (1_u8, vec![0_u8, 5, 6]))]);
+        assert_eq!(to_bytes(&records), bytes);
+        assert_eq!(from_bytes::<Arc<[Record]>>(&bytes).unwrap(), records);
+        assert!(from_bytes::<Arc<[Record]>>(&bytes[..bytes.len() - 1]).is_err());
     }
 }
