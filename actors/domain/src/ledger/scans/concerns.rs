@@ -104,7 +104,9 @@ impl Ledger {
             }
             Some(TrafficChange::Reviewed(no)) => scans_of(no, &is_flagged_by_analyst),
             Some(TrafficChange::Detached(no, id)) => scans_of(no, &|_, other| other == id),
-            Some(TrafficChange::PassStarted(lane)) => return self.reassess_concerns(position, lane, position.at),
+            Some(TrafficChange::PassStarted(lane)) => {
+                return self.reassess_concerns(position, (lane, position.at), None);
+            }
             Some(TrafficChange::NoticeWithdrawn(no)) => {
                 if let Some(case) = self.cases.get(no).filter(|case| case.radiation_alarm().is_none()) {
                     self.end_provisional_alarm(case.equipment.clone());
@@ -129,7 +131,7 @@ impl Ledger {
                 let at = self.timing_of(&scan).lane_time(scan.captured_at);
                 self.revise_concerns(lane, no, &scan);
                 self.add_concern((lane, at), no, scan.id);
-                self.reassess_concerns(position, lane, at);
+                self.reassess_concerns(position, (lane, at), Some(no));
                 self.reassess_conflicts(lane, at, &scan);
             }
         }
@@ -250,8 +252,14 @@ impl Ledger {
         })
     }
 
-    /// Updates the notices of the concerns that a change of traffic at lane time `at` may affect.
-    fn reassess_concerns(&mut self, position: LogPosition, lane: LaneId, at: Timestamp) {
+    /// Updates the notices of the concerns that a change of traffic at lane time `at` may affect. `visit` has the record
+    /// that changed.
+    fn reassess_concerns(
+        &mut self,
+        position: LogPosition,
+        (lane, at): (LaneId, Timestamp),
+        visit: Option<InspectionNo>,
+    ) {
         let Some(traffic) = self.scans.traffic.lanes.get(&lane).cloned() else {
             return;
         };
@@ -259,7 +267,17 @@ impl Ledger {
         let mut affected = Vec::from_iter(traffic.concerns.iter().filter(|(key, concern)| {
             let is_near =
                 key.0.0.abs_diff(at.0) <= PassTiming::MAX_MS || concern.received_at.0.abs_diff(at.0) <= QUEUE_WAIT_MS;
-            is_near && (has_other_sources || concern.is_from_portal)
+            // The changed record's own time may be wrong.
+            let is_near_now = [key.0, concern.received_at]
+                .iter()
+                .any(|time| time.0.abs_diff(position.at.0) <= QUEUE_WAIT_MS);
+            let is_unclaimed = || !concern.is_assigned && self.scans.joined_slots(concern.record.id).next().is_none();
+            match concern.is_from_portal {
+                true => {
+                    is_near || (is_near_now && is_unclaimed()) || visit.is_some_and(|no| concern.notified.contains(&no))
+                }
+                false => is_near && has_other_sources,
+            }
         }));
         affected.sort_by_key(|(key, concern)| (!concern.is_from_portal, key.0.0.abs_diff(at.0)));
         let by_kind = affected.chunk_by(|(_, one), (_, other)| one.is_from_portal == other.is_from_portal);
@@ -359,6 +377,15 @@ impl Ledger {
                     .or_insert((sighted.equipment.clone(), Some(seen_at.0.abs_diff(at.0))));
             }
         }
+        if let Some(key) = key.filter(|_| concern.is_from_portal) {
+            let is_orphan = !concern.is_assigned && self.is_orphan(traffic, key);
+            if is_orphan || !concern.notified.is_empty() {
+                for (no, (number, apart_ms)) in self.passes_near_alarm(traffic, key, concern.received_at, is_orphan) {
+                    let (_, known_ms) = containers.entry(no).or_insert((number, None));
+                    *known_ms = known_ms.or(apart_ms);
+                }
+            }
+        }
         containers
     }
 
@@ -396,10 +423,17 @@ impl Ledger {
         if is_confirmed && (unnumbered.is_none() || concern.is_assigned) {
             return owners;
         }
+        let window_ms = self.timing_of(&concern.record).window_ms;
         if let Some(key) = unnumbered.filter(|_| !concern.is_assigned) {
             owners.extend(self.possible_owners(traffic, view, key, &traffic.unnumbered[&key]));
+            let swapped = Vec::from_iter(view.vehicles.iter().filter(|other| {
+                !other.was_seen_by(scanner)
+                    && owners.iter().any(|owner| {
+                        traffic.is_delivered_out_of_order(owner, other, window_ms) && !traffic.has_plate_of(owner, key)
+                    })
+            }));
+            owners.extend(swapped);
         } else if let Some(index) = named {
-            let window_ms = self.timing_of(&concern.record).window_ms;
             let neighbours = view.vehicles.iter().enumerate().filter(|(other, vehicle)| {
                 let reach_ms = if other.abs_diff(index) <= QUEUE_LENGTH_MAX {
                     QUEUE_WAIT_MS

@@ -1,19 +1,46 @@
 //! Finds the vehicles that a record without a reliable number may belong to: by its time, plate and order and, since
 //! any clock may be wrong, by the times of delivery.
 
-use super::traffic::{LaneTraffic, RecordKey, UnnumberedRecord};
+use std::collections::BTreeMap;
+
+use super::traffic::{LaneTraffic, RecordKey, UnnumberedRecord, entries_around};
 use super::vehicles::LaneView;
 use super::visits::MISREAD_CHARS_MAX;
 use crate::base::finding::FindingCode;
-use crate::base::id::{DeviceId, Timestamp};
+use crate::base::id::{DeviceId, InspectionNo, Timestamp};
+use crate::freight::equipment::EquipmentId;
 use crate::ledger::Ledger;
 use crate::screening::join::{
-    Interval, QUEUE_LENGTH_MAX, QUEUE_WAIT_MS, Vehicle, displaced_owners, owner_without_repeats,
+    HEADWAY_MIN_MS, Interval, QUEUE_LENGTH_MAX, QUEUE_WAIT_MS, Vehicle, displaced_owners, owner_without_repeats,
 };
 use crate::sensing::scan::edit_distance;
 
 /// A record normally reaches the ledger within this many windows of its vehicle's pass.
 pub(super) const DELIVERY_WINDOWS: u64 = 3;
+/// After a backlog, hours of traffic are delivered together with an alarm. Only this many sightings count, the nearest
+/// by their stated time.
+const SIGHTINGS_PER_ALARM_MAX: usize = 32;
+
+impl LaneTraffic {
+    /// Whether two close vehicles were delivered in another order than their stated times suggest. If a clock caused
+    /// that, matching by order gives each the other's records.
+    pub(super) fn is_delivered_out_of_order(&self, one: &Vehicle<'_>, other: &Vehicle<'_>, window_ms: u64) -> bool {
+        let first_delivery = |vehicle: &Vehicle<'_>| {
+            let sightings = vehicle
+                .0
+                .iter()
+                .filter_map(|item| self.sightings.get(&(item.at, item.visit)));
+            sightings.map(|sighted| sighted.received_at).min()
+        };
+        let (Some(one_at), Some(other_at)) = (first_delivery(one), first_delivery(other)) else {
+            return false;
+        };
+        let reach_ms = DELIVERY_WINDOWS * window_ms;
+        one.first_seen().0.abs_diff(other.first_seen().0) <= reach_ms
+            && (HEADWAY_MIN_MS..=reach_ms).contains(&one_at.0.abs_diff(other_at.0))
+            && one_at.cmp(&other_at) != one.first_seen().cmp(&other.first_seen())
+    }
+}
 
 impl LaneView<'_> {
     /// Whether `scanner` has no record that could be of `vehicle`.
@@ -228,6 +255,82 @@ impl Ledger {
             }
         };
         view.vehicles.iter().filter(is_owner).collect()
+    }
+
+    /// Whether an unnumbered record is neither joined, nor certain to be joined.
+    pub(super) fn is_orphan(&self, traffic: &LaneTraffic, key: RecordKey) -> bool {
+        self.scans.joined_slots(key.1).next().is_none()
+            && self
+                .attribute_to_vehicle(traffic, key)
+                .is_none_or(|vehicle| vehicle.is_contested || vehicle.visits.is_empty())
+    }
+
+    /// Returns the containers that passed near an unnumbered alarm, by the stated time or the delivery of either. If the
+    /// alarm `is_orphan`, those without a portal record of their own may own it, and have their distance in milliseconds.
+    pub(super) fn passes_near_alarm(
+        &self,
+        traffic: &LaneTraffic,
+        key: RecordKey,
+        received_at: Timestamp,
+        is_orphan: bool,
+    ) -> BTreeMap<InspectionNo, (EquipmentId, Option<u64>)> {
+        let (record, during) = (&traffic.unnumbered[&key], traffic.observation(key).during);
+        let reach_ms = QUEUE_WAIT_MS.min(DELIVERY_WINDOWS * self.match_window_ms(record));
+        let distance_ms = |at: Timestamp| Interval::instant(at).gap_ms(during).min(at.0.abs_diff(received_at.0));
+        let mut nearby = Vec::from_iter(traffic.sightings.iter().filter_map(|(&(at, no), sighted)| {
+            let apart_ms = distance_ms(at).min(distance_ms(sighted.received_at));
+            (apart_ms <= reach_ms).then_some((at, no, sighted, apart_ms))
+        }));
+        nearby.sort_by_key(|(at, ..)| at.0.abs_diff(key.0.0));
+        let (mut passes, mut measured) = (BTreeMap::new(), Vec::new());
+        for (rank, (at, no, sighted, apart_ms)) in nearby.into_iter().enumerate() {
+            let (_, distance) = passes.entry(no).or_insert_with(|| (sighted.equipment.clone(), None));
+            if !is_orphan || rank >= SIGHTINGS_PER_ALARM_MAX || measured.contains(&no) {
+                continue;
+            }
+            let mut holders = sighted
+                .records
+                .iter()
+                .flat_map(|(_, id)| self.inspections_with_scan(*id));
+            if self.has_own_record(traffic, (at, no), (key, record)) {
+                measured.push(no);
+                *distance = None;
+            } else if sighted.records.is_empty() || holders.any(|holder| holder == no) {
+                *distance = Some(apart_ms);
+            }
+        }
+        passes
+    }
+
+    /// Whether the device of `record` has another record of visit `no`'s pass at lane time `at`: one that names it, or
+    /// is or will be joined to it. A record that is merely near may be a neighbour's.
+    fn has_own_record(
+        &self,
+        traffic: &LaneTraffic,
+        (at, no): (Timestamp, InspectionNo),
+        (key, record): (RecordKey, &UnnumberedRecord),
+    ) -> bool {
+        let others_within = |span_ms: u64| {
+            let others = entries_around(&traffic.unnumbered, at, span_ms)
+                .filter(|(other, item)| **other != key && item.scanner == record.scanner);
+            Vec::from_iter(others.map(|(other, _)| *other))
+        };
+        let is_named = traffic
+            .sightings_around(at, QUEUE_WAIT_MS)
+            .any(|((_, visit), sighted)| {
+                *visit == no && sighted.records.iter().any(|(scanner, _)| *scanner == record.scanner)
+            });
+        let is_joined = |other: RecordKey| self.scans.joined_slots(other.1).any(|slot| slot.inspection == no);
+        let will_be_joined = |other: RecordKey| {
+            self.attribute_to_vehicle(traffic, other)
+                .is_some_and(|vehicle| vehicle.visits.iter().any(|(visit, _)| *visit == no))
+        };
+        is_named
+            || others_within(QUEUE_WAIT_MS).into_iter().any(is_joined)
+            || others_within(self.match_window_ms(record))
+                .into_iter()
+                .take(QUEUE_LENGTH_MAX)
+                .any(will_be_joined)
     }
 
     /// Whether the device of `record` has a record that names `vehicle`, or is joined to it.

@@ -622,6 +622,105 @@ fn time_of_delivery_links_a_threat_to_its_truck_if_either_has_a_wrong_time() {
     }
 }
 
+/// Delivers each record at the second that precedes it, to a lane whose containers are released on their documents.
+/// Returns the site and the records in the order given.
+fn deliver_at(records: &[(u64, Record<'_>)]) -> (Site, Vec<Scan>) {
+    let mut site = site(true);
+    site.declare_default_cargo(&container(1));
+    let (start, mut scans) = (site.now, BTreeMap::new());
+    let mut by_delivery = Vec::from_iter(records.iter().copied().enumerate());
+    by_delivery.sort_by_key(|(_, (delivery_s, _))| *delivery_s);
+    for (index, (delivery_s, (sensor, numbers, second, load))) in by_delivery {
+        let wait_ms = start.plus_millis(delivery_s * 1000).millis_since(site.now);
+        site.advance(wait_ms);
+        scans.insert(
+            index,
+            site.write_record(sensor, numbers, start.plus_millis(second * 1000), load),
+        );
+    }
+    (0..4).for_each(|_| site.advance(JOIN_WAIT_MS));
+    (site, scans.into_values().collect())
+}
+
+#[test]
+fn orphan_alarm_stops_a_pass_without_a_portal_record_whatever_its_clock_but_no_measured_one() {
+    for alarm_delivery_s in [3600, 3620] {
+        let records: [(u64, Record<'_>); 4] = [
+            (3540, (Radiation, &[], 3540, clean())),
+            (3545, (Radiography, &[OTHER_CONTAINER], 3545, clean())),
+            (alarm_delivery_s, (Radiation, &[], 3600, source())),
+            (3605, (Radiography, &[CONTAINER], 5, clean())),
+        ];
+        let (mut site, _) = deliver_at(&records);
+        assert!(has_radiation_alarm(&mut site, CONTAINER) && !site.may_leave(CONTAINER));
+        assert!(site.may_leave(OTHER_CONTAINER));
+        assert!(
+            !site
+                .case(OTHER_CONTAINER)
+                .scans
+                .iter()
+                .any(|item| item.scan.is_notice())
+        );
+        site.assert_consistent();
+    }
+}
+
+#[test]
+fn orphan_alarm_stops_no_pass_on_another_lane_or_long_before_it() {
+    let records: [(u64, Record<'_>); 2] = [
+        (5, (Radiography, &[CONTAINER], 5, clean())),
+        (3600, (Radiation, &[], 3600, source())),
+    ];
+    let (mut site, scans) = deliver_at(&records);
+    site.write_record_on(LANES[1], Radiography, &[OTHER_CONTAINER], scans[1].captured_at, clean());
+    assert!(site.may_leave(CONTAINER) && site.may_leave(OTHER_CONTAINER));
+}
+
+#[test]
+fn own_portal_record_or_an_officers_assignment_ends_the_stop_for_an_orphan_alarm() {
+    for is_assigned in [false, true] {
+        let records: [(u64, Record<'_>); 3] = [
+            (3600, (Radiation, &[], 3600, source())),
+            (3605, (Radiography, &[CONTAINER], 5, clean())),
+            (3650, (Radiography, &[OTHER_CONTAINER], 200, clean())),
+        ];
+        let (mut site, scans) = deliver_at(&records);
+        assert!(!site.may_leave(OTHER_CONTAINER));
+        site.advance(10 * MINUTE_MS);
+        if is_assigned {
+            site.reassign_first_scan(scans[0].named.as_str(), CONTAINER);
+        } else {
+            site.write_record(Radiation, &[], scans[2].captured_at, clean());
+        }
+        (0..4).for_each(|_| site.advance(JOIN_WAIT_MS));
+        assert!(site.may_leave(OTHER_CONTAINER) && !site.may_leave(CONTAINER));
+        site.assert_consistent();
+    }
+}
+
+#[test]
+fn alarm_stops_its_truck_although_a_slow_clock_puts_it_before_the_previous_one() {
+    let follower = container(1);
+    let follower = [follower.as_str()];
+    for alarm_delivery_s in [609, 620] {
+        let records: [(u64, Record<'_>); 7] = [
+            (581, (Ocr, &[OTHER_CONTAINER], 580, clean())),
+            (584, (Radiation, &[], 575, lasting(8, clean()))),
+            (586, (Radiography, &[OTHER_CONTAINER], 585, clean())),
+            (alarm_delivery_s, (Radiation, &[], 600, lasting(8, source()))),
+            (611, (Radiography, &[CONTAINER], 565, clean())),
+            (679, (Radiation, &[], 670, lasting(8, clean()))),
+            (681, (Radiography, &follower, 635, clean())),
+        ];
+        // Without the follower, the alarm is joined to the wrong truck. With it, the alarm cannot be joined.
+        for count in [5, 7] {
+            let (mut site, _) = deliver_at(&records[..count]);
+            assert!(has_radiation_alarm(&mut site, CONTAINER) && !site.may_leave(CONTAINER));
+            site.assert_consistent();
+        }
+    }
+}
+
 #[test]
 fn conflicting_numbers_take_two_officers_even_if_no_scan_is_needed() {
     let records: [Record<'_>; 2] = [
