@@ -24,6 +24,7 @@ use crate::decision_log::bundle_store::BundleStore;
 use crate::decision_log::log_size_and_root;
 use crate::raft_log::types::{Member, Membership, StoredMembership, log_id};
 use crate::settings::Settings;
+use crate::snapshots::chunks::ChunkReader;
 use crate::snapshots::content::SnapshotContent;
 use crate::snapshots::{SnapshotError, Snapshots};
 use crate::storage::data_folder::{DataFolder, DataFolderError, data_folder_owner};
@@ -223,6 +224,34 @@ impl HistoryReader {
             (None, Some(damaged)) => return Err(damaged.into()),
             (None, None) => return Err(no_snapshot()),
         };
+        Self::with_content(disk, folder, content, is_newest)
+    }
+
+    /// Like [`Self::open`], but uses `snapshot`, the content of a snapshot file. Errors about it name `path`.
+    ///
+    /// # Errors
+    /// Fails if the snapshot is damaged or belongs to another cluster.
+    #[doc(hidden)]
+    pub fn with_snapshot(
+        disk: Arc<dyn Disk>,
+        folder: &Path,
+        snapshot: Bytes,
+        path: &Path,
+    ) -> Result<Self, HistoryError> {
+        let (cluster, _) = data_folder_owner(&*disk, folder).ok_or_else(|| HistoryError::NoSnapshot {
+            folder: folder.to_owned(),
+        })?;
+        let snapshots = Snapshots::new(Arc::clone(&disk), folder.join("snap"), cluster);
+        let content = snapshots.decode(ChunkReader::in_memory(snapshot), path)?;
+        Self::with_content(disk, folder, content, true)
+    }
+
+    fn with_content(
+        disk: Arc<dyn Disk>,
+        folder: &Path,
+        content: SnapshotContent,
+        is_newest: bool,
+    ) -> Result<Self, HistoryError> {
         let bundles = BundleStore::open(Arc::clone(&disk), folder.join("tlog"))?;
         Ok(HistoryReader {
             disk,

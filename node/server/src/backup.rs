@@ -14,6 +14,8 @@
 
 mod access_log;
 pub(crate) mod alarms;
+pub(crate) mod current_state;
+mod delta;
 mod personal;
 mod readings;
 mod recovery;
@@ -157,6 +159,11 @@ pub trait RunningNodes: Sync {
     fn readings(&self, digest: Digest) -> BoxFuture<'_, anyhow::Result<Option<Bytes>>>;
     /// Requests that a node write a snapshot of its current state.
     fn write_state(&self, node: NodeId) -> BoxFuture<'_, anyhow::Result<()>>;
+    /// Like [`Self::write_state`], but the node may write only the changes since its newest snapshot.
+    #[doc(hidden)]
+    fn write_state_changes(&self, node: NodeId) -> BoxFuture<'_, anyhow::Result<()>> {
+        self.write_state(node)
+    }
     /// Gives a node time to fetch its missing personal records, and returns how many it still lacks, including lost
     /// ones. Returns `None` if that is unknown.
     fn missing_personal_records(&self, _node: NodeId) -> BoxFuture<'_, Option<u64>> {
@@ -205,7 +212,7 @@ pub async fn create(
         "--to: {} is not empty; specify a directory that does not exist yet",
         to.display()
     );
-    let is_running = refresh_snapshot(data_dir, cluster, node, nodes).await?;
+    let is_running = refresh_state(data_dir, cluster, node, || nodes.write_state(node)).await?;
     let result = async {
         create_private_dir(to)?;
         copy_state(data_dir, to, is_running).await?;
@@ -248,19 +255,19 @@ fn read_owner(data_dir: &Path) -> anyhow::Result<(ClusterId, NodeId)> {
     })
 }
 
-/// Brings the data directory's snapshot up to date. Returns whether its node is running.
-async fn refresh_snapshot(
+/// Brings the state in the data directory up to date, with `request_write` if its node is running. Returns whether it is.
+async fn refresh_state<'a>(
     data_dir: &Path,
     cluster: ClusterId,
     node: NodeId,
-    nodes: &dyn RunningNodes,
+    request_write: impl FnOnce() -> BoxFuture<'a, anyhow::Result<()>>,
 ) -> anyhow::Result<bool> {
     match snapshot_offline(offline_settings(data_dir, cluster, node)).await {
         Err(error) if is_in_use(&error) => {
             if let Ok((free, 1..)) = StdDisk.space(data_dir) {
                 ensure_room_for_snapshot(data_dir, free)?;
             }
-            let written = nodes.write_state(node).await;
+            let written = request_write().await;
             written.with_context(|| format!("{node} is running, but the request to write a snapshot failed"))?;
             Ok(true)
         }
@@ -572,12 +579,16 @@ fn list_dir(folder: &Path) -> anyhow::Result<Vec<String>> {
     Ok(names)
 }
 
+/// Parses the Raft index in a snapshot's file name.
+fn snapshot_index(name: &str) -> Option<u64> {
+    name.strip_suffix(".snap")?.parse().ok()
+}
+
 fn newest_snapshot(data_dir: &Path) -> anyhow::Result<String> {
     let folder = data_dir.join("snap");
-    let index = |name: &String| name.strip_suffix(".snap")?.parse::<u64>().ok();
     let newest = list_dir(&folder)?
         .into_iter()
-        .filter_map(|name| Some((index(&name)?, name)))
+        .filter_map(|name| Some((snapshot_index(&name)?, name)))
         .max();
     let (_, name) = newest.with_context(|| format!("there is no snapshot in {}", folder.display()))?;
     Ok(name)

@@ -213,6 +213,15 @@ impl Consensus {
         Box::pin(async move { snapshotting::take(&self.inner.raft, &self.inner.replica).await })
     }
 
+    /// Returns the Raft index and the file content of a snapshot of the current state, without storing it.
+    ///
+    /// # Errors
+    /// Fails if the node has stopped.
+    #[doc(hidden)]
+    pub fn encode_snapshot(&self) -> BoxFuture<'_, std::io::Result<(u64, Vec<u8>)>> {
+        Box::pin(snapshotting::encode(&self.inner.raft))
+    }
+
     /// Resolves with the reason for a fatal error, such as a disk failure, a damaged file or a diverged replica. The
     /// process must then exit.
     pub fn wait_for_fatal_error(&self) -> impl Future<Output = String> + Send + use<> {

@@ -23,16 +23,34 @@ const HEADER_BYTES: usize = 8;
 const DIGEST_BYTES: usize = 32;
 
 /// Writes a chunked file.
-pub(crate) struct ChunkWriter {
-    file: Box<dyn DiskFile>,
+pub(crate) struct ChunkWriter<'a> {
+    file: Box<dyn DiskFile + 'a>,
     /// The chunk being filled.
     chunk: Vec<u8>,
     hasher: Sha256,
 }
 
-impl ChunkWriter {
+struct MemoryFile<'a>(&'a mut Vec<u8>);
+
+impl DiskFile for MemoryFile<'_> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<()> {
+        self.0.extend_from_slice(bytes);
+        Ok(())
+    }
+
+    fn sync(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+impl<'a> ChunkWriter<'a> {
+    /// Creates a writer that appends the file's content to `content`.
+    pub(crate) fn in_memory(content: &'a mut Vec<u8>) -> Self {
+        Self::new(Box::new(MemoryFile(content)))
+    }
+
     /// Creates a writer. The file must be empty.
-    pub(crate) fn new(file: Box<dyn DiskFile>) -> Self {
+    pub(crate) fn new(file: Box<dyn DiskFile + 'a>) -> Self {
         ChunkWriter {
             file,
             chunk: Vec::new(),
@@ -80,21 +98,41 @@ impl ChunkWriter {
     }
 }
 
+enum Source {
+    File(Arc<dyn Disk>, PathBuf),
+    Memory(Bytes),
+}
+
 /// Reads and verifies a chunked file.
 pub(crate) struct ChunkReader {
-    disk: Arc<dyn Disk>,
-    path: PathBuf,
+    source: Source,
     offset: u64,
     hasher: Sha256,
 }
 
 impl ChunkReader {
     pub(crate) fn new(disk: Arc<dyn Disk>, path: &Path) -> Self {
+        Self::from_source(Source::File(disk, path.to_owned()))
+    }
+
+    /// Creates a reader of a file's `content`.
+    pub(crate) fn in_memory(content: Bytes) -> Self {
+        Self::from_source(Source::Memory(content))
+    }
+
+    fn from_source(source: Source) -> Self {
         ChunkReader {
-            disk,
-            path: path.to_owned(),
+            source,
             offset: 0,
             hasher: Sha256::new(),
+        }
+    }
+
+    /// The size of the whole file in bytes.
+    pub(crate) fn file_len(&self) -> io::Result<usize> {
+        match &self.source {
+            Source::File(disk, path) => usize::try_from(disk.len(path)?).map_err(io::Error::other),
+            Source::Memory(content) => Ok(content.len()),
         }
     }
 
@@ -104,10 +142,10 @@ impl ChunkReader {
     /// Fails on an I/O error, or with `InvalidData` if the file is corrupt.
     pub(crate) fn next_chunk(&mut self) -> io::Result<Option<Bytes>> {
         let at = self.offset;
-        let bytes: Bytes = self
-            .disk
-            .read_at(&self.path, at, HEADER_BYTES + MAX_CHUNK_BYTES)?
-            .into();
+        let bytes: Bytes = match &self.source {
+            Source::File(disk, path) => disk.read_at(path, at, HEADER_BYTES + MAX_CHUNK_BYTES)?.into(),
+            Source::Memory(content) => content.slice(at as usize..),
+        };
         let truncated = || invalid(format!("it is truncated after byte {at}"));
         let length = match bytes.first_chunk::<4>() {
             Some(length) => u32::from_be_bytes(*length) as usize,

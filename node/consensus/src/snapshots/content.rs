@@ -16,8 +16,6 @@
 //! leaves against the ledger's log root.
 
 use std::io;
-use std::path::Path;
-use std::sync::Arc;
 
 use bytes::{Buf, BufMut, Bytes};
 use portcullis_domain::codec;
@@ -30,7 +28,6 @@ use crate::decision_log::merkle;
 use crate::raft_log::record::{get_log_id, get_membership, put_log_id, put_membership};
 use crate::raft_log::types::{GROUP, LogId, SnapshotMeta, StoredMembership};
 use crate::snapshots::chunks::{ChunkReader, ChunkWriter};
-use crate::storage::disk::Disk;
 use crate::storage::encoding::{ensure_consumed, get_array, get_bytes, invalid, truncated_field};
 
 const MAGIC: &[u8; 4] = b"PSNP";
@@ -90,7 +87,7 @@ impl SnapshotContent {
     }
 
     /// Writes and syncs the snapshot. Buffers one copy of the encoded ledger in memory.
-    pub(crate) fn write(&self, mut out: ChunkWriter, cluster: ClusterId) -> io::Result<()> {
+    pub(crate) fn write(&self, mut out: ChunkWriter<'_>, cluster: ClusterId) -> io::Result<()> {
         let (size, root) = log_size_and_root(&self.ledger);
         self.verify_log_root(size, &root)?;
         let mut header = Vec::with_capacity(1024);
@@ -117,9 +114,8 @@ impl SnapshotContent {
     }
 
     /// Reads and validates a snapshot. Buffers one copy of the file in addition to the decoded content.
-    pub(crate) fn read(disk: &Arc<dyn Disk>, path: &Path, cluster: ClusterId) -> Result<Self, LoadError> {
-        let length = usize::try_from(disk.len(path)?).unwrap_or(usize::MAX);
-        let mut reader = ChunkReader::new(Arc::clone(disk), path);
+    pub(crate) fn read(mut reader: ChunkReader, cluster: ClusterId) -> Result<Self, LoadError> {
+        let length = reader.file_len()?;
         let Some(header) = reader.next_chunk()? else {
             return Err(LoadError::Damaged(invalid("it is empty")));
         };

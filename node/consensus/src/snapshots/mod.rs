@@ -178,7 +178,12 @@ impl Snapshots {
 
     /// Reads and checks a snapshot file.
     pub(crate) fn read(&self, path: &Path) -> Result<SnapshotContent, SnapshotError> {
-        SnapshotContent::read(&self.disk, path, self.cluster).map_err(|error| {
+        self.decode(ChunkReader::new(Arc::clone(&self.disk), path), path)
+    }
+
+    /// Decodes and checks the snapshot that `reader` yields. Errors name `path`.
+    pub(crate) fn decode(&self, reader: ChunkReader, path: &Path) -> Result<SnapshotContent, SnapshotError> {
+        SnapshotContent::read(reader, self.cluster).map_err(|error| {
             let path = path.to_owned();
             match error {
                 LoadError::Damaged(source) => SnapshotError::Damaged { path, source },
@@ -191,6 +196,13 @@ impl Snapshots {
                 LoadError::Disk(source) => SnapshotError::Disk { path, source },
             }
         })
+    }
+
+    /// Returns the bytes that [`Self::write`] would write.
+    pub(crate) fn encode(&self, content: &SnapshotContent) -> io::Result<Vec<u8>> {
+        let mut file = Vec::new();
+        content.write(ChunkWriter::in_memory(&mut file), self.cluster)?;
+        Ok(file)
     }
 
     /// Writes a snapshot durably and prunes old ones.
@@ -337,6 +349,10 @@ mod tests {
         for leaves in [0, 1, BUNDLE_LEAVES - 1, BUNDLE_LEAVES, 2 * BUNDLE_LEAVES + 3] {
             let content = content(leaves);
             let file = snapshots.write(&content).unwrap();
+            let encoded = snapshots.encode(&content).unwrap();
+            assert_eq!(encoded, std::fs::read(&file.path).unwrap());
+            let decoded = snapshots.decode(ChunkReader::in_memory(encoded.into()), &file.path);
+            assert_eq!(decoded.unwrap().ledger, content.ledger);
             let loaded = snapshots.read(&file.path).unwrap();
             assert_eq!(loaded.meta(), content.meta());
             assert_eq!(loaded.ledger, content.ledger);

@@ -13,6 +13,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use openraft::async_runtime::WatchReceiver;
+use openraft::storage::RaftStateMachine as _;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
@@ -54,6 +55,13 @@ pub(crate) async fn take(raft: &Raft, replica: &Replica) -> Result<(), ChangeErr
         triggered.map_err(|fatal| ChangeError::Stopped(fatal.to_string()))?;
         tokio::time::sleep(COMPLETION_POLL_INTERVAL).await;
     }
+}
+
+/// Returns the Raft index and the file content of a snapshot of the current state, without storing it.
+pub(crate) async fn encode(raft: &Raft) -> io::Result<(u64, Vec<u8>)> {
+    let builder = raft.with_state_machine(|machine| Box::pin(machine.get_snapshot_builder()));
+    let builder = builder.await.map_err(|fatal| io::Error::other(fatal.to_string()))?;
+    builder.encode().await
 }
 
 /// Takes a snapshot whenever one is due, normally after `interval_entries` entries.

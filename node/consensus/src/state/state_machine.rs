@@ -208,7 +208,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
                 last_log_id: self.last_applied,
                 membership: self.membership.clone(),
                 ledger: self.replica.ledger.clone_ledger(),
-                // `build_snapshot` fills these in, once the last full bundle is durable.
+                // The builder fills these in, once the last full bundle is durable.
                 bundle_roots: Vec::new(),
                 unbundled_leaves: self.replica.decision_log.unbundled_leaves(),
             },
@@ -272,10 +272,19 @@ pub(crate) struct SnapshotBuilder {
     content: SnapshotContent,
 }
 
-impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
-    type SnapshotData = SnapshotFile;
+impl SnapshotBuilder {
+    /// Returns the snapshot's Raft index and the content of its file, without storing it.
+    pub(crate) async fn encode(self) -> io::Result<(u64, Vec<u8>)> {
+        let content = self.content_with_bundle_roots().await?;
+        let (index, snapshots) = (
+            content.last_log_id.map_or(0, |id| id.index),
+            self.replica.snapshots.clone(),
+        );
+        let file = self.replica.blocking.run(move || snapshots.encode(&content)).await?;
+        Ok((index, file))
+    }
 
-    async fn build_snapshot(&mut self) -> io::Result<RaftSnapshot> {
+    async fn content_with_bundle_roots(&self) -> io::Result<SnapshotContent> {
         // A snapshot holds only the roots of full bundles, not their entries. Once it exists, the Raft log may be
         // purged, so those bundles must be durable first.
         let (size, _) = log_size_and_root(&self.content.ledger);
@@ -286,6 +295,15 @@ impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
 
         let mut content = self.content.clone();
         content.bundle_roots = self.replica.decision_log.bundles.roots(size / BUNDLE_LEAVES);
+        Ok(content)
+    }
+}
+
+impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
+    type SnapshotData = SnapshotFile;
+
+    async fn build_snapshot(&mut self) -> io::Result<RaftSnapshot> {
+        let content = self.content_with_bundle_roots().await?;
         let replica = Arc::clone(&self.replica);
         let meta = content.meta();
         let snapshot = self

@@ -9,7 +9,7 @@
 //! meta/backup   time of this directory's last complete backup
 //! LOCK        locked as long as the process runs
 //! raft/       log and vote: <number>.log, and <number>.spare for reuse
-//! snap/       <index>.snap
+//! snap/       <index>.snap; changes, which only backups read
 //! tlog/       <number>.bundle, the decision log
 //! blobs/      raw readings: <number>.pack, and <number>.table with their offsets
 //! sled/       indexes, rebuildable; a sibling file sled.rebuild forces a rebuild at the next start

@@ -14,7 +14,6 @@
 mod access_log;
 mod backup_record;
 mod baseline;
-mod delta;
 mod download;
 #[cfg(test)]
 mod incremental_tests;

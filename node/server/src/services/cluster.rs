@@ -19,12 +19,13 @@ use portcullis_wire::{InvalidField, status};
 use tonic::{Request, Response, Status};
 
 use super::{Core, GrpcServices, RpcContext};
+use crate::backup::current_state;
 use crate::link::HostSlot;
 use crate::telemetry::{metric, recent};
 
 #[portcullis_macros::grpc_service]
 impl ClusterService for GrpcServices {
-    /// Writes a snapshot of this node's state to disk, so that its data directory can be backed up while it runs.
+    /// Writes this node's state to disk, so that its data directory can be backed up while it runs.
     async fn write_state(
         &self,
         request: Request<pb::WriteStateRequest>,
@@ -33,6 +34,7 @@ impl ClusterService for GrpcServices {
         let pb::WriteStateRequest {
             node: requested_node,
             position,
+            changes_only,
         } = request.into_inner();
         let local_node = consensus.node();
         if requested_node != local_node {
@@ -47,15 +49,20 @@ impl ClusterService for GrpcServices {
             0 => consensus.status().applied.unwrap_or(0),
             requested => requested,
         };
-        let is_written = || consensus.status().snapshot.unwrap_or(0) >= position;
-        if !is_written() {
-            // Respond before the RPC times out. The snapshot continues in the background.
-            let max_wait = self.core.config.limits.call / 2;
-            if let Ok(Err(error)) = tokio::time::timeout(max_wait, consensus.take_snapshot()).await {
-                return Err(status::internal(&error.to_string()));
-            }
-        }
-        let written = is_written();
+        let data_dir = self.core.config.node.data_dir.clone();
+        let write = tokio::spawn(current_state::write(
+            consensus.clone(),
+            data_dir,
+            position,
+            changes_only,
+        ));
+        // Respond before the RPC times out. The write continues in the background.
+        let written = match tokio::time::timeout(self.core.config.limits.call / 2, write).await {
+            Ok(Ok(Ok(written))) => written,
+            Ok(Ok(Err(error))) => return Err(status::internal(&format!("{error:#}"))),
+            Ok(Err(panic)) => return Err(status::internal(&panic.to_string())),
+            Err(_) => false,
+        };
         Ok(Response::new(pb::WriteStateResponse { position, written }))
     }
 

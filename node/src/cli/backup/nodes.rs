@@ -29,24 +29,11 @@ impl RunningNodes for RemoteNodes<'_> {
     }
 
     fn write_state(&self, node: NodeId) -> BoxFuture<'_, anyhow::Result<()>> {
-        async move {
-            let client = node_client(self.0, node, SNAPSHOT_TIMEOUT).await?;
-            let deadline = Instant::now() + SNAPSHOT_TIMEOUT;
-            let mut position = 0;
-            while Instant::now() < deadline {
-                let response = client.call(&v1::WriteStateRequest { node: node.0, position }).await;
-                let response = response.map_err(|error| anyhow::anyhow!("{node}: {}", error.status.message()))?;
-                if response.written {
-                    return Ok(());
-                }
-                position = response.position;
-            }
-            anyhow::bail!(
-                "{node} has not written its state within {} s; check its disk",
-                SNAPSHOT_TIMEOUT.as_secs()
-            )
-        }
-        .boxed()
+        write_state(self.0, node, false).boxed()
+    }
+
+    fn write_state_changes(&self, node: NodeId) -> BoxFuture<'_, anyhow::Result<()>> {
+        write_state(self.0, node, true).boxed()
     }
 
     fn missing_personal_records(&self, node: NodeId) -> BoxFuture<'_, Option<u64>> {
@@ -112,6 +99,28 @@ impl RunningNodes for RemoteNodes<'_> {
         }
         .boxed()
     }
+}
+
+async fn write_state(cluster: &Cluster, node: NodeId, changes_only: bool) -> anyhow::Result<()> {
+    let client = node_client(cluster, node, SNAPSHOT_TIMEOUT).await?;
+    let deadline = Instant::now() + SNAPSHOT_TIMEOUT;
+    let mut request = v1::WriteStateRequest {
+        node: node.0,
+        position: 0,
+        changes_only,
+    };
+    while Instant::now() < deadline {
+        let response = client.call(&request).await;
+        let response = response.map_err(|error| anyhow::anyhow!("{node}: {}", error.status.message()))?;
+        if response.written {
+            return Ok(());
+        }
+        request.position = response.position;
+    }
+    anyhow::bail!(
+        "{node} has not written its state within {} s; check its disk",
+        SNAPSHOT_TIMEOUT.as_secs()
+    )
 }
 
 fn warn_missing_access_log(source: impl std::fmt::Display, reason: &str) {

@@ -240,6 +240,30 @@ impl Site {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: backup"]
+async fn frequent_backups_take_no_snapshot_and_restore_the_latest_change() {
+    let site = Site::with_history().await;
+    let snapshots = || {
+        let mut files = files_under(&site.data_dir().join("snap"));
+        files.retain(|file| file.extension().is_some_and(|extension| extension == "snap"));
+        files.sort();
+        files
+    };
+    site.back_up().await.ok_json();
+    let first = snapshots();
+    for _ in 0..3 {
+        site.announce(1).await;
+        let log_size = site.cluster.converged_log_head().await.size;
+        let backup = site.back_up().await.ok_json();
+        assert!(backup["log_size"].as_u64().unwrap() >= log_size, "{backup}");
+        assert!(backup["uploaded_bytes"].as_u64().unwrap() < 50_000, "{backup}");
+        let restored = site.assert_restores_completely("$STORE").await;
+        assert_eq!(restored["log_root"], backup["log_root"]);
+    }
+    assert_eq!(snapshots(), first);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: backup"]
 async fn backup_of_a_damaged_node_either_fails_or_is_restorable() {
     let mut site = Site::with_history().await;
     let good_backup = site.back_up().await.ok_json();

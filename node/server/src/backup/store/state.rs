@@ -12,10 +12,14 @@ use portcullis_domain::id::Digest;
 
 use super::backup_record::{DeltaChain, matches_digest_in_key};
 use super::inventory::Inventory;
-use super::{BackupRecord, DAY_MS, Store, delta};
+use super::{BackupRecord, DAY_MS, Store};
+use crate::backup::current_state::State;
+use crate::backup::delta;
 
 /// Cache file with the previous backup's snapshot.
 pub(super) const PREVIOUS_SNAPSHOT: &str = "snapshot";
+/// Cache file with the delta that completes [`PREVIOUS_SNAPSHOT`], if the node had written only its changes.
+const PREVIOUS_CHANGES: &str = "changes";
 /// The maximum length of a delta chain, which limits the work of a restore. With a backup every five minutes, this is
 /// one day.
 const DELTAS_MAX: usize = 288;
@@ -43,7 +47,7 @@ async fn extendable_chain(
     {
         return Ok(None);
     }
-    let snapshot = std::fs::read(inventory.cache.join(PREVIOUS_SNAPSHOT)).unwrap_or_default();
+    let snapshot = read_cached_snapshot(&inventory.cache).unwrap_or_default();
     Ok((Digest::of(&snapshot).to_string() == chain.sha256).then(|| (chain.clone(), snapshot)))
 }
 
@@ -90,11 +94,25 @@ pub(super) async fn upload(
 }
 
 /// Caches the snapshot of a finished backup. If that fails, the next backup uploads a new base.
-pub(super) fn cache_snapshot(cache: &Path, file: &Path, snapshot: &[u8]) {
-    let path = cache.join(PREVIOUS_SNAPSHOT);
+pub(super) fn cache_snapshot(cache: &Path, state: &State) {
+    let (path, changes_path) = (cache.join(PREVIOUS_SNAPSHOT), cache.join(PREVIOUS_CHANGES));
+    let _ = std::fs::remove_file(&changes_path);
     // The cached file may be a hard link to one of the node's snapshots, so never overwrite it in place.
-    if (std::fs::remove_file(&path).is_ok() || !path.exists()) && std::fs::hard_link(file, &path).is_err() {
-        let _ = std::fs::write(path, snapshot);
+    if std::fs::remove_file(&path).is_err() && path.exists() {
+        return;
+    }
+    let _ = match (std::fs::hard_link(&state.base, &path), &state.changes) {
+        (Ok(()), Some(changes)) => std::fs::write(changes_path, changes),
+        (Ok(()), None) => Ok(()),
+        (Err(_), _) => std::fs::write(path, &state.content),
+    };
+}
+
+fn read_cached_snapshot(cache: &Path) -> Option<Vec<u8>> {
+    let base = std::fs::read(cache.join(PREVIOUS_SNAPSHOT)).ok()?;
+    match std::fs::read(cache.join(PREVIOUS_CHANGES)) {
+        Ok(changes) => delta::apply(&base, &changes),
+        Err(_) => Some(base),
     }
 }
 

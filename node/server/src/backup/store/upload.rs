@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use anyhow::{Context as _, bail, ensure};
-use bytes::Bytes;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use portcullis_consensus::{Disk as _, HistoryReader, StdDisk, StoredReadings};
 use portcullis_domain::id::{Digest, InspectionNo};
@@ -20,9 +19,10 @@ use super::readings::ReadingsIndex;
 use super::scrub::{Budget, scrub_objects};
 use super::spool::Spool;
 use super::{BackupRecord, CONCURRENT_TRANSFERS, Store, access_log, prune, state};
+use crate::backup::current_state::State;
 use crate::backup::{
-    BUNDLE_POLL_INTERVAL, BUNDLE_WAIT_TIMEOUT, MissingPersonalRecords, RunningNodes, create_private_dir,
-    newest_snapshot, open_history, personal, read_owner, refresh_snapshot, salvage, sync_from_peers,
+    BUNDLE_POLL_INTERVAL, BUNDLE_WAIT_TIMEOUT, MissingPersonalRecords, RunningNodes, create_private_dir, personal,
+    read_owner, refresh_state, salvage, sync_from_peers,
 };
 
 /// An operator creates this object to accept an emptied bucket, like the file of the same name in a directory.
@@ -83,8 +83,8 @@ impl Store {
         let previous = catalog.backups.iter().rfind(|backup| backup.node == node.0);
         let inventory = Inventory::load(self, &cluster.to_string(), &cache).await?;
         inventory.progress().lost.extend(catalog.damaged);
-        let is_running = refresh_snapshot(data_dir, cluster, node, nodes).await?;
-        let (reader, snapshot_path, snapshot_bytes) = read_newest_snapshot(data_dir, is_running).await?;
+        let is_running = refresh_state(data_dir, cluster, node, || nodes.write_state_changes(node)).await?;
+        let (reader, snapshot) = read_newest_state(data_dir, is_running).await?;
         let mut damage = Vec::new();
         if is_running {
             damage.extend(sync_from_peers(data_dir, &reader, node, nodes).await);
@@ -103,7 +103,7 @@ impl Store {
             log_size,
             log_root: root.to_string(),
             owner: std::fs::read_to_string(data_dir.join("meta/node")).context("reading meta/node")?,
-            snapshot: snapshot_path,
+            snapshot: snapshot.relative_path(),
             bundles: reader.bundle_count(),
             readings_through: 0,
             missing: Vec::new(),
@@ -135,8 +135,8 @@ impl Store {
         backup.access_log_bytes =
             access_log::upload(&inventory, &backup, data_dir, &mut baseline.access_log, &mut damage).await?;
         match backup.format {
-            FORMAT_FILES => inventory.put(&backup.state_key(), snapshot_bytes.clone()).await?,
-            _ => backup.state = Some(state::upload(&inventory, &backup, previous, &snapshot_bytes).await?),
+            FORMAT_FILES => inventory.put(&backup.state_key(), snapshot.content.clone()).await?,
+            _ => backup.state = Some(state::upload(&inventory, &backup, previous, &snapshot.content).await?),
         }
         self.commit(&inventory, &backup).await?;
         if is_emptied {
@@ -157,7 +157,7 @@ impl Store {
             let _ = std::fs::remove_file(cache.join(SUSPECT_FILE));
         }
         if backup.state.is_some() {
-            state::cache_snapshot(&cache, &data_dir.join(&backup.snapshot), &snapshot_bytes);
+            state::cache_snapshot(&cache, &snapshot);
         }
         let pruned = match damage.is_empty() && backup.is_complete() {
             true => prune::after_backup(&backup, &inventory, &reader, keep_days).await,
@@ -347,21 +347,16 @@ impl Source<'_> {
     }
 }
 
-/// Returns a reader for the newest snapshot, its relative path and its bytes. Retries for a running node, which may
-/// replace the snapshot or still be writing its last bundle.
-async fn read_newest_snapshot(data_dir: &Path, is_running: bool) -> anyhow::Result<(HistoryReader, String, Bytes)> {
+/// Returns the newest state and a reader for it. Retries for a running node, which may replace its snapshot or still be
+/// writing its last bundle.
+async fn read_newest_state(data_dir: &Path, is_running: bool) -> anyhow::Result<(HistoryReader, State)> {
     let read = || {
-        let name = newest_snapshot(data_dir)?;
-        let state = std::fs::read(data_dir.join("snap").join(&name)).with_context(|| format!("reading snap/{name}"))?;
-        let reader = open_history(data_dir)?;
-        ensure!(
-            newest_snapshot(data_dir)? == name && reader.uses_newest_snapshot(),
-            "snap/{name} is damaged, or was replaced while it was read"
-        );
+        let state = State::read(data_dir, is_running)?;
+        let reader = HistoryReader::with_snapshot(Arc::new(StdDisk), data_dir, state.content.clone(), &state.base)?;
         if let Some(last) = reader.bundle_count().checked_sub(1) {
             reader.verified_bundle_path(last)?;
         }
-        Ok((reader, format!("snap/{name}"), state.into()))
+        Ok((reader, state))
     };
     let deadline = Instant::now() + BUNDLE_WAIT_TIMEOUT;
     loop {
