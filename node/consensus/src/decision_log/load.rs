@@ -6,6 +6,8 @@ use tokio::time::Instant;
 
 /// Above this rate, the log counts as busy.
 const BUSY_ENTRIES_PER_SEC: f64 = 1500.0;
+/// A busy log stays busy above this rate. Otherwise one slow sample starts background work that keeps the rate low.
+const STILL_BUSY_ENTRIES_PER_SEC: f64 = BUSY_ENTRIES_PER_SEC / 2.0;
 /// Shorter intervals give no meaningful rate, and are rounded up to this value.
 const MIN_SAMPLE_INTERVAL: Duration = Duration::from_millis(50);
 
@@ -14,24 +16,30 @@ const MIN_SAMPLE_INTERVAL: Duration = Duration::from_millis(50);
 pub struct LogLoad {
     size: u64,
     sampled_at: Instant,
+    is_busy: bool,
 }
 
 impl LogLoad {
     /// Starts measuring at this size of the log.
     pub fn new(size: u64) -> Self {
-        let sampled_at = Instant::now();
-        Self { size, sampled_at }
+        Self {
+            size,
+            sampled_at: Instant::now(),
+            is_busy: false,
+        }
     }
 
     /// Records the current log size and returns whether the log was busy since the previous sample.
     pub fn check_busy(&mut self, size: u64) -> bool {
-        let previous_sample = std::mem::replace(self, Self::new(size));
-        let new_entries = size.saturating_sub(previous_sample.size) as f64;
-        new_entries
-            > BUSY_ENTRIES_PER_SEC
-                * (self.sampled_at - previous_sample.sampled_at)
-                    .max(MIN_SAMPLE_INTERVAL)
-                    .as_secs_f64()
+        let previous = std::mem::replace(self, Self::new(size));
+        let interval = (self.sampled_at - previous.sampled_at).max(MIN_SAMPLE_INTERVAL);
+        let threshold = if previous.is_busy {
+            STILL_BUSY_ENTRIES_PER_SEC
+        } else {
+            BUSY_ENTRIES_PER_SEC
+        };
+        self.is_busy = size.saturating_sub(previous.size) as f64 > threshold * interval.as_secs_f64();
+        self.is_busy
     }
 }
 
@@ -50,5 +58,15 @@ mod tests {
         assert!(!load.check_busy(1000 + 4 * BUSY_ENTRIES_PER_SEC as u64 + 20));
         tokio::time::advance(Duration::from_secs(2)).await;
         assert!(!load.check_busy(500), "a snapshot of another ledger was installed");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_busy_log_stays_busy_until_its_rate_has_halved() {
+        let (mut load, mut size) = (LogLoad::new(0), 0);
+        for (rate, is_busy) in [(1000, false), (2000, true), (1000, true), (700, false), (1000, false)] {
+            tokio::time::advance(Duration::from_secs(1)).await;
+            size += rate;
+            assert_eq!(load.check_busy(size), is_busy, "{rate}");
+        }
     }
 }
