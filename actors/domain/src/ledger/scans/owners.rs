@@ -282,10 +282,14 @@ impl Ledger {
             (apart_ms <= reach_ms).then_some((at, no, sighted, apart_ms))
         }));
         nearby.sort_by_key(|(at, ..)| at.0.abs_diff(key.0.0));
+        if is_orphan {
+            // The others are not ruled out, so they keep any notice that they have.
+            nearby.truncate(SIGHTINGS_PER_ALARM_MAX);
+        }
         let (mut passes, mut measured) = (BTreeMap::new(), Vec::new());
-        for (rank, (at, no, sighted, apart_ms)) in nearby.into_iter().enumerate() {
+        for (at, no, sighted, apart_ms) in nearby {
             let (_, distance) = passes.entry(no).or_insert_with(|| (sighted.equipment.clone(), None));
-            if !is_orphan || rank >= SIGHTINGS_PER_ALARM_MAX || measured.contains(&no) {
+            if !is_orphan || measured.contains(&no) {
                 continue;
             }
             let mut holders = sighted
