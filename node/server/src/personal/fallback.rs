@@ -135,12 +135,9 @@ impl PersonalData {
         }
     }
 
-    /// Like [`Self::report_refused_message`], for a scan that this node's disk has no room for. Does nothing while
-    /// another voter has room, because the client tries that one next.
-    pub(crate) async fn report_full_disk(&self, containers: &[EquipmentId]) {
-        if !self.0.peers.any_voter_accepts_images() {
-            self.report_refusal(containers, true).await;
-        }
+    /// Whether a live voter, other than this node, has reported enough free disk space for images.
+    pub(crate) fn any_voter_accepts_images(&self) -> bool {
+        self.0.peers.any_voter_accepts_images()
     }
 
     /// Like [`Self::report_refused_message`], with a flag for each container whose exit was reported. An exit suspends

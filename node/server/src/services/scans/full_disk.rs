@@ -48,8 +48,7 @@ impl Scans {
     pub(super) async fn report_waiting_scan(&self, submission: &Submission, terminal: &TerminalId) {
         let core = &self.core;
         // If no voter has room, there is no need to wait for the retry.
-        core.personal.report_full_disk(&submission.containers).await;
-        if !self.refused_records.is_repeat(submission.revision()) {
+        if !self.refused_records.is_repeat(submission.revision()) && core.personal.any_voter_accepts_images() {
             return;
         }
         let (scanner, node) = (&submission.scanner, core.config.node.id);
@@ -57,7 +56,7 @@ impl Scans {
         let alarm = AlarmKey::Refused(terminal.clone());
         let commands = core.consensus.with_ledger(|ledger| {
             let mut commands = suspensions(ledger, submission);
-            if ledger.is_new_alarm_cause(&alarm, &cause) {
+            if ledger.version() >= alarm.min_version().number() && ledger.is_new_alarm_cause(&alarm, &cause) {
                 commands.push(ClusterCommand::raise_alarm(alarm, cause));
             }
             commands
