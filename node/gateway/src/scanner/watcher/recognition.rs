@@ -54,7 +54,7 @@ impl Recognition {
     /// Returns whether the scanner's sensors could have written a file of this type.
     fn fits_sensors(&self, entry: &Entry) -> bool {
         let writers: &[Modality] = match kind_from_extension(&entry.name) {
-            FileKind::Image => &[Modality::Radiography, Modality::Ocr],
+            FileKind::Image => &[Modality::Radiography, Modality::RadiographyAbove, Modality::Ocr],
             FileKind::Portal => &[Modality::Radiation],
             _ => return true,
         };

@@ -46,12 +46,13 @@ fn frozen_cluster_needs_its_last_scan_or_a_later_one() {
 
 #[test]
 fn file_of_another_kind_of_device_does_not_show_the_folder() {
-    use v1::Modality::{Ocr, Radiation, Radiography, Weighbridge};
+    use v1::Modality::{Ocr, Radiation, Radiography, RadiographyAbove, Weighbridge};
     for (sensors, name, is_recognised) in [
         (vec![Radiation], "a.png", false),
         (vec![Weighbridge], "a.png", false),
         (vec![Radiography], "a.n42", false),
         (vec![Radiography], "a.png", true),
+        (vec![RadiographyAbove], "a.png", true),
         (vec![Ocr], "a.jpg", true),
         (vec![Radiography, Radiation], "a.n42", true),
     ] {
