@@ -61,7 +61,7 @@ pub(crate) async fn take(raft: &Raft, replica: &Replica) -> Result<(), ChangeErr
 pub(crate) async fn encode(raft: &Raft) -> io::Result<(u64, Vec<u8>)> {
     let builder = raft.with_state_machine(|machine| Box::pin(machine.get_snapshot_builder()));
     let builder = builder.await.map_err(|fatal| io::Error::other(fatal.to_string()))?;
-    builder.encode().await
+    Box::pin(builder.encode()).await
 }
 
 /// Takes a snapshot whenever one is due, normally after `interval_entries` entries.
