@@ -427,27 +427,3 @@ fn visit_postings<T: Copy>(
         rest.take_while(|(other, _)| *other == name).for_each(&mut visit);
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::matching::query::Query;
-
-    #[test]
-    fn a_name_is_found_among_many_with_the_same_generic_words() {
-        let mut names = vec!["Brenholm General Trading Ltd"; 200];
-        let rare = [
-            (0, "Quenzan General Trading Ltd"),
-            (77, "Wexmek General Trading Ltd"),
-            (199, "Jortash General Trading Ltd"),
-        ];
-        for (id, name) in rare {
-            names[id] = name;
-        }
-        let index = NameIndex::new(names.into_iter().map(|name| (name, EntryKind::Organisation, false)));
-        for (id, name) in rare {
-            let query = Query::parse(name);
-            assert!(index.candidates(&query.passages[0], 100).contains(&id), "{name}");
-        }
-    }
-}

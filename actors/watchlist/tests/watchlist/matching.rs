@@ -116,6 +116,25 @@ fn non_latin_legal_forms_score_like_latin_ones() {
 }
 
 #[test]
+fn a_name_is_found_among_many_with_the_same_generic_words() {
+    let mut names = Vec::from_iter((0..200).map(|number| format!("Brenholm {number} General Trading Ltd")));
+    let rare = [
+        (0, "Quenzan General Trading Ltd"),
+        (77, "Wexmek General Trading Ltd"),
+        (199, "Jortash General Trading Ltd"),
+    ];
+    for (position, name) in rare {
+        names[position] = name.to_owned();
+    }
+    let list = format!("Company\n{}\n", names.join("\n"));
+    let index = Index::new(vec![read_list(list.as_bytes()).unwrap()]);
+    for (_, name) in rare {
+        let hits = index.check_name(name, 100).unwrap();
+        assert_eq!(Vec::from_iter(hits.iter().map(|hit| hit.matched)), [name]);
+    }
+}
+
+#[test]
 fn partially_overlapping_names_do_not_match() {
     for (query, listed, kind) in [
         ("Zarvenko Shipping Ltd", "Brellik Shipping Ltd", Organisation),
