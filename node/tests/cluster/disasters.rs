@@ -74,6 +74,24 @@ fn has_readings(data_dir: &Path) -> bool {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: backup"]
+async fn removing_one_of_two_nodes_that_have_just_died_needs_force() {
+    let mut cluster = Cluster::start(5, vec![full_lane()]).await;
+    let leader = cluster.leader().await;
+    wait_for_status(&cluster, leader, "all are up", |status| status["health"] == "healthy").await;
+    let followers = Vec::from_iter(cluster.ids().into_iter().filter(|id| *id != leader));
+    for id in &followers[..2] {
+        cluster.node(*id).kill().await;
+    }
+    // Their last heartbeats are still recent.
+    let refused = run_on(&cluster, leader, &["cluster", "remove", &followers[0].to_string()]).await;
+    assert!(
+        refused.code == Some(6) && refused.stderr.contains("READINGS_AT_RISK"),
+        "{refused:?}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: backup"]
 async fn removing_last_replicas_needs_force_and_readings_can_be_reimported() {
     let mut cluster = Cluster::start_with_short_timeouts(5, vec![full_lane()]).await;
     let cases = scan(&cluster, 0..1).await;

@@ -65,10 +65,15 @@ impl Core {
             sleep(POLL_INTERVAL).await;
         }
         // A node that has never started has no readings.
-        while !heartbeats.is_up(node) && consensus.with_ledger(|ledger| ledger.node(node).is_some()) {
+        while consensus.with_ledger(|ledger| ledger.node(node).is_some()) {
+            // A node counts as up for some time after it has died, so it must also respond.
+            let status = consensus.reading_replication_status_of(node, PEER_TIMEOUT);
+            if heartbeats.is_up(node) && status.await.is_ok() {
+                break;
+            }
             let layout = consensus.replica_layout();
-            let (up, down): (Vec<NodeId>, Vec<NodeId>) =
-                layout.nodes().into_iter().partition(|node| heartbeats.is_up(*node));
+            let is_up = |other: &NodeId| *other != node && heartbeats.is_up(*other);
+            let (up, down): (Vec<NodeId>, Vec<NodeId>) = layout.nodes().into_iter().partition(is_up);
             if layout.can_hold_all_copies(&down) {
                 let copies = layout.copies();
                 return refuse(detail!("readings-replicas-down", nodes = Value::names(&down), copies));
