@@ -380,7 +380,8 @@ impl Ledger {
         if let Some(key) = key.filter(|_| concern.is_from_portal) {
             let is_orphan = !concern.is_assigned && self.is_orphan(traffic, key);
             if is_orphan || !concern.notified.is_empty() {
-                for (no, (number, apart_ms)) in self.passes_near_alarm(traffic, key, concern.received_at, is_orphan) {
+                let passes = self.passes_near_alarm(traffic, key, concern.received_at, &concern.notified, is_orphan);
+                for (no, (number, apart_ms)) in passes {
                     let (_, known_ms) = containers.entry(no).or_insert((number, None));
                     *known_ms = known_ms.or(apart_ms);
                 }

@@ -7,7 +7,7 @@ use super::traffic::{LaneTraffic, RecordKey, UnnumberedRecord, entries_around};
 use super::vehicles::LaneView;
 use super::visits::MISREAD_CHARS_MAX;
 use crate::base::finding::FindingCode;
-use crate::base::id::{DeviceId, InspectionNo, Timestamp};
+use crate::base::id::{DeviceId, Digest, InspectionNo, Timestamp};
 use crate::freight::equipment::EquipmentId;
 use crate::ledger::Ledger;
 use crate::screening::join::{
@@ -272,6 +272,7 @@ impl Ledger {
         traffic: &LaneTraffic,
         key: RecordKey,
         received_at: Timestamp,
+        notified: &[InspectionNo],
         is_orphan: bool,
     ) -> BTreeMap<InspectionNo, (EquipmentId, Option<u64>)> {
         let (record, during) = (&traffic.unnumbered[&key], traffic.observation(key).during);
@@ -282,9 +283,10 @@ impl Ledger {
             (apart_ms <= reach_ms).then_some((at, no, sighted, apart_ms))
         }));
         nearby.sort_by_key(|(at, ..)| at.0.abs_diff(key.0.0));
-        if is_orphan {
-            // The others are not ruled out, so they keep any notice that they have.
-            nearby.truncate(SIGHTINGS_PER_ALARM_MAX);
+        if is_orphan && nearby.len() > SIGHTINGS_PER_ALARM_MAX {
+            // A backlog must not crowd out a pass that has a notice, which would then be withdrawn.
+            let further = nearby.split_off(SIGHTINGS_PER_ALARM_MAX);
+            nearby.extend(further.into_iter().filter(|(_, no, ..)| notified.contains(no)));
         }
         let (mut passes, mut measured) = (BTreeMap::new(), Vec::new());
         for (at, no, sighted, apart_ms) in nearby {
@@ -319,11 +321,15 @@ impl Ledger {
                 .filter(|(other, item)| **other != key && item.scanner == record.scanner);
             Vec::from_iter(others.map(|(other, _)| *other))
         };
+        // A sighting keeps a record that an officer has moved to another visit.
+        let is_moved = |id: Digest| {
+            self.inspections_with_scan(id).next().is_some() && self.inspections_with_scan(id).all(|holder| holder != no)
+        };
         let is_named = traffic
             .sightings_around(at, QUEUE_WAIT_MS)
-            .any(|((_, visit), sighted)| {
-                *visit == no && sighted.records.iter().any(|(scanner, _)| *scanner == record.scanner)
-            });
+            .filter(|((_, visit), _)| *visit == no)
+            .flat_map(|(_, sighted)| sighted.records.iter())
+            .any(|(scanner, id)| *scanner == record.scanner && !is_moved(*id));
         let is_joined = |other: RecordKey| self.scans.joined_slots(other.1).any(|slot| slot.inspection == no);
         let will_be_joined = |other: RecordKey| {
             self.attribute_to_vehicle(traffic, other)

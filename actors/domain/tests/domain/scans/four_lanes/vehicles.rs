@@ -699,6 +699,40 @@ fn own_portal_record_or_an_officers_assignment_ends_the_stop_for_an_orphan_alarm
 }
 
 #[test]
+fn a_backlog_does_not_end_the_stop_for_an_orphan_alarm() {
+    let backlog = Vec::from_iter((2..42).map(container));
+    let backlog = Vec::from_iter(backlog.iter().map(|number| [number.as_str()]));
+    let mut records: Vec<(u64, Record<'_>)> = vec![
+        (2415, (Radiation, &[OTHER_CONTAINER], 2415, clean())),
+        (2420, (Radiography, &[OTHER_CONTAINER], 2420, clean())),
+        (3600, (Radiation, &[], 3600, source())),
+        (3605, (Radiography, &[CONTAINER], 2400, clean())),
+    ];
+    for (second, numbers) in (2500..).step_by(10).zip(&backlog) {
+        records.push((3650, (Radiography, numbers, second, clean())));
+    }
+    let (mut site, _) = deliver_at(&records);
+    assert!(has_radiation_alarm(&mut site, CONTAINER) && !site.may_leave(CONTAINER));
+    site.assert_consistent();
+}
+
+#[test]
+fn a_portal_record_that_an_officer_moved_does_not_clear_its_first_visit_of_an_orphan_alarm() {
+    let records: [(u64, Record<'_>); 2] = [
+        (10, (Radiation, &[CONTAINER], 10, clean())),
+        (300, (Radiography, &[OTHER_CONTAINER], 300, clean())),
+    ];
+    let (mut site, scans) = deliver_at(&records);
+    site.reassign_first_scan(CONTAINER, OTHER_CONTAINER);
+    site.advance(60 * MINUTE_MS);
+    site.write_record(Radiation, &[], site.now, source());
+    site.write_record(Radiography, &[CONTAINER], scans[0].captured_at, clean());
+    (0..4).for_each(|_| site.advance(JOIN_WAIT_MS));
+    assert!(has_radiation_alarm(&mut site, CONTAINER) && !site.may_leave(CONTAINER));
+    site.assert_consistent();
+}
+
+#[test]
 fn alarm_stops_its_truck_although_a_slow_clock_puts_it_before_the_previous_one() {
     let follower = container(1);
     let follower = [follower.as_str()];
