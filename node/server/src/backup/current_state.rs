@@ -8,16 +8,18 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 use bytes::{Buf as _, Bytes};
 use portcullis_consensus::{Blocking, Consensus, Disk as _, StdDisk};
+use portcullis_domain::id::Digest;
 use tokio::sync::Mutex;
 
 use super::{delta, newest_snapshot, read_or_empty, snapshot_index};
 
-/// The Raft indexes of the state and of its base snapshot, each a big-endian u64, and then the delta.
+/// The Raft indexes of the state and of its base snapshot, each a big-endian u64, the delta, and a SHA-256 of all three.
 const CHANGES_FILE: &str = "snap/changes";
 /// A delta may have this fraction of the state's size. At 3,000 visits a day and a backup a minute, that spreads a
 /// snapshot's cost over about as many bytes as the deltas take.
 const MAX_DELTA_DIVISOR: usize = 32;
 const SMALL_DELTA_BYTES: usize = 256 << 10;
+const CHECKSUM_BYTES: usize = 32;
 
 /// Makes a repeated request wait for the write that is under way.
 static WRITING: Mutex<()> = Mutex::const_new(());
@@ -45,9 +47,24 @@ pub(crate) async fn write(
     Ok(has_snapshot())
 }
 
+/// Returns `None` also for a damaged file, so that the node replaces it.
 fn changes_index(data_dir: &Path) -> Option<u64> {
-    let header = StdDisk.read_at(&data_dir.join(CHANGES_FILE), 0, 8).ok()?;
-    header.as_slice().try_get_u64().ok()
+    read_changes(data_dir).ok()?.as_slice().try_get_u64().ok()
+}
+
+/// Returns the verified content of [`CHANGES_FILE`] without its checksum, or nothing if there is no such file.
+fn read_changes(data_dir: &Path) -> anyhow::Result<Vec<u8>> {
+    let path = data_dir.join(CHANGES_FILE);
+    let mut file = read_or_empty(&path)?;
+    if !file.is_empty() {
+        let checksum = file.split_off(file.len().saturating_sub(CHECKSUM_BYTES));
+        anyhow::ensure!(checksum == Digest::of(&file).0, damage_message(&path));
+    }
+    Ok(file)
+}
+
+fn damage_message(path: &Path) -> String {
+    format!("{} is damaged; delete it, and back up again", path.display())
 }
 
 /// Returns `false`, and writes nothing, if the state needs a new snapshot.
@@ -60,7 +77,9 @@ fn write_changes(data_dir: &Path, index: u64, content: &[u8]) -> anyhow::Result<
         return Ok(false);
     }
     let path = data_dir.join(CHANGES_FILE);
-    let file = [&index.to_be_bytes()[..], &base.index.to_be_bytes(), &changes].concat();
+    let mut file = [&index.to_be_bytes()[..], &base.index.to_be_bytes(), &changes].concat();
+    let checksum = Digest::of(&file);
+    file.extend(checksum.0);
     let written = StdDisk.publish(&path, &file);
     written.with_context(|| format!("writing {}", path.display()))?;
     Ok(true)
@@ -81,7 +100,7 @@ impl State {
     pub(super) fn read(data_dir: &Path, with_changes: bool) -> anyhow::Result<Self> {
         let path = data_dir.join(CHANGES_FILE);
         let file = if with_changes {
-            read_or_empty(&path)?
+            read_changes(data_dir)?
         } else {
             Vec::new()
         };
@@ -94,8 +113,7 @@ impl State {
         let base = data_dir.join(snapshot_path(base_index));
         let mut content = std::fs::read(&base).with_context(|| format!("reading {}", base.display()))?;
         if let Some(changes) = &changes {
-            content = delta::apply(&content, changes)
-                .with_context(|| format!("{} is damaged; delete it, and back up again", path.display()))?;
+            content = delta::apply(&content, changes).with_context(|| damage_message(&path))?;
         }
         Ok(Self {
             index,
@@ -151,6 +169,24 @@ mod tests {
                 State::read(data_dir.path(), true).unwrap().content == expected,
                 "{index}"
             );
+        }
+    }
+
+    #[test]
+    fn damaged_changes_are_never_used() {
+        let (data_dir, snapshot) = data_dir_with_snapshot();
+        assert!(write_changes(data_dir.path(), 9, &snapshot[1..]).unwrap());
+        let path = data_dir.path().join(CHANGES_FILE);
+        let intact = std::fs::read(&path).unwrap();
+        for position in 0..intact.len() {
+            let mut flipped = intact.clone();
+            flipped[position] ^= 1;
+            for damaged in [&flipped[..], &intact[..position.max(1)]] {
+                std::fs::write(&path, damaged).unwrap();
+                assert_eq!(changes_index(data_dir.path()), None, "{position}");
+                let error = State::read(data_dir.path(), true).err().unwrap().to_string();
+                assert!(error.contains("snap/changes is damaged"), "{error}");
+            }
         }
     }
 
