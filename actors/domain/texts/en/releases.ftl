@@ -5,5 +5,5 @@ remedy-doubt = Check the finding RELEASE_IN_DOUBT. Then acknowledge the alarm th
 doubt-exit-elsewhere = another terminal reported its exit; it stays until { $alarm } is acknowledged
 doubt-message-refused = a document or scan about it could not be stored; it stays until { $alarm } is acknowledged
 doubt-previous-visit = a scan of its previous visit ({ $inspection }) arrived or was read too late, and needs a decision
-personal-store-refused-change = a document or scan about { $containers } ({ $total } in all) could not be stored, for the reason in a disk: or store: alarm; acknowledging ends their suspension, so first check that a retry has succeeded
+personal-store-refused-change = a document or scan about { $containers } ({ $total } in all, up to { $inspection }) could not be stored, for the reason in a disk: or store: alarm; acknowledging ends their suspension, so first check that a retry has succeeded
 scans-wait-for-disk = scans of { $scanner } are refused because the disk of { $node } is almost full, so a container may be released without its scan; have an operator free space or enlarge the disk, and acknowledge once the scans have arrived

@@ -198,10 +198,12 @@ impl PersonalData {
                 return;
             }
             let mut commands = Vec::new();
-            for chunk in Vec::from_iter(cases.values().copied()).chunks(MAX_CONTAINERS_PER_ALARM_ENTRY) {
-                let (containers, total) = (Value::names(chunk), cases.len());
+            for chunk in Vec::from_iter(&cases).chunks(MAX_CONTAINERS_PER_ALARM_ENTRY) {
+                let (containers, total) = (Value::names(chunk.iter().map(|(_, number)| **number)), cases.len());
+                // The ledger ignores a cause that the alarm lists, so a container's next visit must give another.
+                let inspection = *chunk[chunk.len() - 1].0;
                 let detail = match suspends {
-                    true => detail!("personal-store-refused-change", containers, total),
+                    true => detail!("personal-store-refused-change", containers, total, inspection),
                     false => detail!("personal-store-refused-message", containers, total),
                 };
                 let alarm = alarm.clone();

@@ -116,7 +116,8 @@ fn a_refused_message_suspends_releases_and_its_acknowledgement_lifts_nothing_els
         let cause = detail!(
             "personal-store-refused-change",
             containers = Value::names(both),
-            total = both.len()
+            total = both.len(),
+            inspection = InspectionNo(2)
         );
         port.cluster(ClusterCommand::raise_alarm("refused:north".parse().unwrap(), cause))
             .unwrap();
@@ -129,6 +130,26 @@ fn a_refused_message_suspends_releases_and_its_acknowledgement_lifts_nothing_els
         assert_eq!(both.map(|container| port.stage(container)), [stage; 2]);
         port.assert_consistent();
     }
+}
+
+#[test]
+fn a_refused_message_suspends_a_next_visit_while_the_alarm_lists_the_previous_one() {
+    let mut port = released_on_documents(Version::NEWEST);
+    let refuse = |port: &mut Port, inspection: InspectionNo| {
+        let containers = Value::names([CONTAINER]);
+        let cause = detail!("personal-store-refused-change", containers, total = 1_usize, inspection);
+        port.cluster(ClusterCommand::raise_alarm("refused:north".parse().unwrap(), cause))
+            .unwrap();
+    };
+    let previous = port.case(CONTAINER).no;
+    port.depart(CONTAINER).unwrap();
+    refuse(&mut port, previous);
+    port.wait(40 * 24 * HOUR_MS);
+    assert_eq!(port.announce(CONTAINER, "BR"), Stage::Released);
+    let next = port.case(CONTAINER).no;
+    refuse(&mut port, next);
+    assert!(release_blockers(&port, CONTAINER).contains(&Blocker::Doubt));
+    port.assert_consistent();
 }
 
 #[apply(from_v6!)]

@@ -86,7 +86,7 @@ fn suspensions(ledger: &Ledger, submission: &Submission) -> Vec<ClusterCommand> 
             .iter()
             .any(|finding| finding.code == FindingCode::ReleaseInDoubt && finding.field == name);
         let (containers, total) = (Value::names([case.equipment.as_str()]), 1_usize);
-        let cause = detail!("personal-store-refused-change", containers, total);
+        let cause = detail!("personal-store-refused-change", containers, total, inspection = case.no);
         // An observed container has no release to suspend.
         (!is_suspended && case.stage != Stage::Observed && ledger.is_new_alarm_cause(&alarm, &cause))
             .then(|| ClusterCommand::raise_alarm(alarm, cause))
