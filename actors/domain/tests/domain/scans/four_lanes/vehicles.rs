@@ -726,7 +726,12 @@ fn a_portal_record_that_an_officer_moved_does_not_clear_its_first_visit_of_an_or
     site.reassign_first_scan(CONTAINER, OTHER_CONTAINER);
     site.advance(60 * MINUTE_MS);
     site.write_record(Radiation, &[], site.now, source());
-    site.write_record(Radiography, &[CONTAINER], scans[0].captured_at, clean());
+    site.write_record(
+        Radiography,
+        &[CONTAINER],
+        scans[0].captured_at.plus_millis(5000),
+        clean(),
+    );
     (0..4).for_each(|_| site.advance(JOIN_WAIT_MS));
     assert!(has_radiation_alarm(&mut site, CONTAINER) && !site.may_leave(CONTAINER));
     site.assert_consistent();
