@@ -45,6 +45,7 @@ const ADDRESS_KEY: &str = "address";
 const REFUSED: &str = "refused";
 const UNKNOWN: &str = "unknown";
 
+const STARTING_RETRY_DELAY: Duration = Duration::from_millis(200);
 /// Statuses are sent in headers, whose size is limited.
 const MESSAGE_BYTES_MAX: usize = 1024;
 /// Maximum total size of the keys and values of a refusal's arguments.
@@ -139,6 +140,10 @@ pub fn refused(refusal: &Refusal) -> Status {
     let mut metadata = vec![(WRITE_KEY, REFUSED), (FIELD_KEY, field)];
     metadata.extend(facts.iter().map(|(key, value)| (key.as_str(), value.as_str())));
     let mut details = details(reason.as_str(), &metadata);
+    // A new or restored cluster refuses every write for a moment. The ledger does not store that refusal.
+    if reason == RefusalReason::NotFounded {
+        details.set_retry_info(Some(STARTING_RETRY_DELAY));
+    }
     let code = match classify(reason) {
         RefusalKind::Argument => {
             details.add_bad_request_violation(field, detail);
@@ -465,8 +470,8 @@ mod tests {
             };
             assert_eq!((text.as_str(), field.as_str()), (reason.as_str(), "some.field"));
             assert!(detail.contains("what was found"));
-            // The ledger stores its refusals, so a retry would get the same result.
-            assert_eq!(retry_after, None);
+            // Once it is bootstrapped, the ledger stores its refusals, so a retry would get the same result.
+            assert_eq!(retry_after.is_some(), *reason == RefusalReason::NotFounded);
             let details = status.get_error_details();
             assert!(text.len() <= 63);
             match code {

@@ -15,7 +15,7 @@ use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::{Digest, InspectionNo};
 use portcullis_domain::inspection::{Inspection, Ruling};
 use portcullis_domain::manifest::{Party, PartyDetails, Personal};
-use portcullis_domain::outcome::RefusalReason;
+use portcullis_domain::outcome::{Refusal, RefusalReason};
 use portcullis_domain::packed::PackedManifest;
 use portcullis_domain::version::Rule;
 use portcullis_domain::visit::Collector;
@@ -27,7 +27,7 @@ use tonic::Status;
 
 use super::commitments::{KnownParties, downgrade_parties};
 use super::parties::redact_names;
-use super::{PersonalData, RETRY_AFTER, is_enabled, no_quorum, not_stored, read_error_to_write_error};
+use super::{PersonalData, is_enabled, no_quorum, not_stored, read_error_to_write_error};
 use crate::closed;
 
 /// The result of sealing a batch of commands.
@@ -235,12 +235,6 @@ fn unsealed_record(party: &Party) -> Option<Arc<Record>> {
         Personal::Open { salt, value } => Some(Arc::new(Record::new(Kind::Party(party.role), *salt, value.as_bytes()))),
         Personal::Sealed(_) => None,
     }
-}
-
-/// Returns the retryable status for a write that arrives before this node has applied the cluster's bootstrap.
-fn still_starting() -> Status {
-    let reason = detail!("cluster-still-starting").to_string();
-    status::not_applied(RefusalReason::NotFounded.as_str(), &reason, RETRY_AFTER)
 }
 
 impl PersonalData {
@@ -476,7 +470,8 @@ impl PersonalData {
             self.catch_up_with_leader().await?;
         }
         if consensus.with_ledger(|ledger| ledger.cluster().is_none()) {
-            return Err(still_starting());
+            let reason = detail!("cluster-still-starting");
+            return Err(status::refused(&Refusal::typed(RefusalReason::NotFounded, "", reason)));
         }
         Ok(())
     }
@@ -557,13 +552,6 @@ mod tests {
     use portcullis_domain::report::{Report, ReportKind};
 
     use super::*;
-
-    #[test]
-    fn write_to_a_starting_cluster_has_no_effect_and_is_retried() {
-        let failure = status::WriteFailure::from_status(&still_starting());
-        assert_eq!(failure.retry_delay(), Some(RETRY_AFTER));
-        assert!(matches!(failure, status::WriteFailure::Refused { reason, .. } if reason == "NOT_FOUNDED"));
-    }
 
     #[test]
     fn both_the_parties_and_the_collector_of_a_report_are_sealed() {
