@@ -1,12 +1,14 @@
 //! The directories and saved settings of a machine that `portcullis setup` has configured.
 
+use std::ffi::OsString;
+use std::fs::{File, TryLockError};
 use std::io::ErrorKind;
 use std::net::{IpAddr, SocketAddr};
-use std::os::unix::fs::{PermissionsExt as _, chown};
+use std::os::unix::fs::{OpenOptionsExt as _, PermissionsExt as _, chown};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-use portcullis_identity::authority::write_secret;
+use portcullis_identity::authority::write_secret_bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -21,7 +23,15 @@ pub(crate) const GATEWAY_CONFIG: &str = "gateway.toml";
 pub(crate) const PARTNERS_CONFIG: &str = "partners.toml";
 pub(crate) const WEB_CERTIFICATE: &str = "web.pem";
 pub(crate) const SETTINGS_FILE: &str = "setup.toml";
-/// Sections of `node.toml` that a new node inherits. They must be the same on all nodes, and refer to no files or
+pub(crate) const CA_DIRECTORY: &str = "pki";
+pub(crate) const RECOVERY_KEY: &str = "recovery.key";
+/// The scanner gateway's signing key. Its state directory has a copy of the same name.
+pub(crate) const GATEWAY_KEY: &str = "gateway.key";
+/// The services' variables, such as an object store's credentials. systemd reads it as root.
+pub(crate) const ENVIRONMENT_FILE: &str = "environment";
+const SETTINGS_LOCK: &str = ".settings.lock";
+const RENEWAL_LOCK: &str = ".renewal.lock";
+/// Sections of `node.toml` that a node inherits from its token. They must be the same on all nodes, and refer to no files or
 /// credentials.
 const SHARED_SECTIONS: [&str; 7] = ["clock", "costs", "lists", "liveness", "raft", "shifts", "visits"];
 
@@ -100,6 +110,14 @@ pub(crate) struct Settings {
     /// Whether the data directory, policy and lane have been created. After that the operators manage them, and `setup`
     /// never recreates them.
     pub(crate) provisioned: bool,
+    /// Whether this machine has used a token, and its node is not a member yet.
+    #[serde(default)]
+    pub(crate) joining: bool,
+    /// Whether this machine lacks the recovery key and the CA, and so runs only a node.
+    #[serde(default)]
+    pub(crate) plain: bool,
+    #[serde(default)]
+    pub(crate) recovery_key_shown: bool,
 }
 
 impl Installation {
@@ -132,9 +150,73 @@ impl Installation {
         self.config_dir.join(name)
     }
 
+    /// Returns the installation that `setup` has created around the CA in `ca_directory`.
+    pub(crate) fn of_ca(ca_directory: &Path) -> Option<Self> {
+        let config_dir = ca_directory.canonicalize().ok()?.parent()?.to_owned();
+        let installation = match Path::new(CONFIG_DIR)
+            .canonicalize()
+            .is_ok_and(|system| system == config_dir)
+        {
+            true => Self::system(),
+            false => Self::in_directory(config_dir.parent()?),
+        };
+        installation.config_path(SETTINGS_FILE).exists().then_some(installation)
+    }
+
+    /// Returns the command line that renews this installation.
+    pub(crate) fn renewal_arguments(&self) -> Vec<OsString> {
+        let dir = self.config_dir.parent().filter(|_| !self.is_system());
+        let option = dir.into_iter().flat_map(|dir| ["--dir".into(), dir.into()]);
+        ["setup", "--renew"]
+            .map(OsString::from)
+            .into_iter()
+            .chain(option)
+            .collect()
+    }
+
+    pub(crate) fn is_system(&self) -> bool {
+        self.config_dir == Path::new(CONFIG_DIR)
+    }
+
+    /// Waits until no other process changes the CA's lists.
+    pub(crate) fn lock_ca(&self) -> anyhow::Result<File> {
+        let lock = File::open(self.config_path(CA_DIRECTORY))?;
+        lock.lock()?;
+        Ok(lock)
+    }
+
+    /// Waits until no other process exchanges the installation with the cluster.
+    pub(crate) fn lock_renewal(&self) -> anyhow::Result<File> {
+        let lock = self.open_lock(RENEWAL_LOCK)?;
+        lock.lock()?;
+        Ok(lock)
+    }
+
+    /// Waits until no other process changes the settings.
+    pub(crate) fn lock_settings(&self) -> anyhow::Result<File> {
+        let lock = self.open_lock(SETTINGS_LOCK)?;
+        lock.lock()?;
+        Ok(lock)
+    }
+
+    /// Like [`Self::lock_settings`], but returns `None` instead of waiting.
+    pub(crate) fn try_lock_settings(&self) -> anyhow::Result<Option<File>> {
+        let lock = self.open_lock(SETTINGS_LOCK)?;
+        match lock.try_lock() {
+            Err(TryLockError::WouldBlock) => Ok(None),
+            result => Ok(result.map(|()| Some(lock))?),
+        }
+    }
+
+    fn open_lock(&self, name: &str) -> anyhow::Result<File> {
+        let path = self.config_path(name);
+        let file = File::options().create(true).append(true).mode(0o600).open(&path);
+        file.with_context(|| format!("opening {}", path.display()))
+    }
+
     /// The user who runs the services, if that is not the current user.
     pub(crate) fn service_user(&self) -> Option<Owner> {
-        Owner::service_user().filter(|_| self.config_dir == Path::new(CONFIG_DIR))
+        Owner::service_user().filter(|_| self.is_system())
     }
 
     pub(crate) fn load_settings(&self) -> anyhow::Result<Option<Settings>> {
@@ -143,7 +225,7 @@ impl Installation {
 
     pub(crate) fn save_settings(&self, settings: &Settings) -> anyhow::Result<()> {
         let header = "# Written by `portcullis setup`. To change a value, run that again with its option.";
-        self.write_config(SETTINGS_FILE, &format!("{header}\n{}", toml::to_string(settings)?))
+        self.write_config(SETTINGS_FILE, format!("{header}\n{}", toml::to_string(settings)?))
     }
 
     /// Parses a configuration file; `None` if it does not exist.
@@ -158,21 +240,24 @@ impl Installation {
             .with_context(|| format!("{} is invalid", path.display()))
     }
 
-    /// Replaces a configuration file atomically. The services can read it, unless it is root's identity.
-    pub(crate) fn write_config(&self, name: &str, content: &str) -> anyhow::Result<()> {
+    /// Replaces a configuration file atomically. The services can read it, unless it is one of root's secrets.
+    pub(crate) fn write_config(&self, name: &str, content: impl AsRef<[u8]>) -> anyhow::Result<()> {
+        let content = content.as_ref();
         let (path, staged) = (self.config_path(name), self.config_path(&format!("{name}.new")));
         let context = || format!("writing {}", path.display());
-        if std::fs::read(&path).is_ok_and(|current| current == content.as_bytes()) {
+        if std::fs::read(&path).is_ok_and(|current| current == content) {
             return self.set_access(name, &path).with_context(context);
         }
         let _ = std::fs::remove_file(&staged);
-        write_secret(&staged, content)?;
+        write_secret_bytes(&staged, content)?;
         self.set_access(name, &staged).with_context(context)?;
         std::fs::rename(&staged, &path).with_context(context)
     }
 
     fn set_access(&self, name: &str, path: &Path) -> std::io::Result<()> {
-        let reader = self.service_user().filter(|_| name != ROOT_IDENTITY.file);
+        let is_roots = [ROOT_IDENTITY.file, RECOVERY_KEY, GATEWAY_KEY, ENVIRONMENT_FILE].contains(&name)
+            || Path::new(name).starts_with(CA_DIRECTORY);
+        let reader = self.service_user().filter(|_| !is_roots);
         chown(path, None, reader.map(|user| user.group))?;
         let mode = if reader.is_some() { 0o640 } else { 0o600 };
         std::fs::set_permissions(path, std::fs::Permissions::from_mode(mode))
@@ -182,13 +267,9 @@ impl Installation {
 /// Returns the configuration sections that a new node inherits from the installation that contains `ca_directory`.
 /// Returns `None` if that CA was not created by `setup`.
 pub(crate) fn shared_config_for_ca(ca_directory: &Path) -> anyhow::Result<Option<String>> {
-    let installation = Installation {
-        config_dir: ca_directory.join(".."),
-        ..Installation::system()
-    };
-    if !installation.config_path(SETTINGS_FILE).exists() {
+    let Some(installation) = Installation::of_ca(ca_directory) else {
         return Ok(None);
-    }
+    };
     let mut config = installation.read_toml::<toml::Table>(NODE_CONFIG)?.unwrap_or_default();
     let shared: toml::Table = SHARED_SECTIONS
         .into_iter()
@@ -208,6 +289,16 @@ pub(crate) fn peers_of_config(file: &Path) -> Vec<String> {
 }
 
 impl Settings {
+    /// The identity of root's commands. A plain member has only its node's.
+    pub(crate) fn root_identity(&self) -> CertificateHolder {
+        if self.plain { NODE_IDENTITY } else { ROOT_IDENTITY }
+    }
+
+    /// Whether the node has yet to become a member, through `peers`.
+    pub(crate) fn is_joining(&self) -> bool {
+        self.joining || self.replaces.is_some()
+    }
+
     /// The host and port that browsers use.
     pub(crate) fn public_endpoint(&self) -> String {
         match self.address.parse::<IpAddr>() {

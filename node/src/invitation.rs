@@ -20,6 +20,8 @@ pub(crate) const CONFIG_DIR: &str = "/etc/portcullis";
 const PREFIX: &str = "portcullis-node-1.";
 /// The prefix of standby tokens. It makes binaries before 0.5.0 reject the token instead of joining as a voter.
 const STANDBY_PREFIX: &str = "portcullis-standby-1.";
+/// The prefix of tokens that have the recovery key. It makes binaries before 0.7.0 reject them.
+const MEMBER_PREFIX: &str = "portcullis-member-1.";
 const MAX_TOKEN_BYTES: usize = 64 << 10;
 
 /// Timeout for probing each of the other nodes before bootstrapping a new cluster.
@@ -52,13 +54,20 @@ pub(crate) struct Invitation {
     /// Additional sections of the node's configuration, in TOML.
     #[serde(default)]
     pub(crate) shared_config: Option<String>,
+    /// Makes the machine a full member of an installation.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) recovery_key: Option<String>,
 }
 
 impl Invitation {
     /// Encodes the invitation as a token.
     pub(crate) fn encode(&self) -> String {
         let json = serde_json::to_vec(self).unwrap_or_default();
-        let prefix = if self.standby { STANDBY_PREFIX } else { PREFIX };
+        let prefix = match (&self.recovery_key, self.standby) {
+            (Some(_), _) => MEMBER_PREFIX,
+            (None, true) => STANDBY_PREFIX,
+            (None, false) => PREFIX,
+        };
         format!("{prefix}{}\n", URL_SAFE_NO_PAD.encode(json))
     }
 
@@ -78,11 +87,11 @@ impl Invitation {
             bail!("the input is too long to be a token");
         }
         let token: String = token.chars().filter(|c| !c.is_whitespace()).collect();
-        let Some(encoded) = token
-            .strip_prefix(PREFIX)
-            .or_else(|| token.strip_prefix(STANDBY_PREFIX))
-        else {
-            bail!("this is not a token from `portcullis pki invite`, which starts with {PREFIX}");
+        let mut prefixes = [PREFIX, STANDBY_PREFIX, MEMBER_PREFIX].into_iter();
+        let Some(encoded) = prefixes.find_map(|prefix| token.strip_prefix(prefix)) else {
+            bail!(
+                "this is not a token from `portcullis setup --invite` or `pki invite`, which starts with {MEMBER_PREFIX} or {PREFIX}"
+            );
         };
         let json = URL_SAFE_NO_PAD.decode(encoded).ok();
         let parsed = json.and_then(|json| serde_json::from_slice(&json).ok());
@@ -119,6 +128,9 @@ impl Invitation {
     /// Writes the certificate, revocation list and configuration into `dir`, and returns their paths. For the first
     /// node, also bootstraps the data directory of a new cluster.
     pub(crate) fn install(&self, dir: &Path, data_dir: &Path) -> anyhow::Result<[PathBuf; 3]> {
+        if self.recovery_key.is_some() {
+            bail!("this token is from `portcullis setup --invite`; use it with `portcullis setup --join`");
+        }
         if std::fs::read_dir(data_dir).is_ok_and(|mut entries| entries.next().is_some()) {
             bail!(
                 "{} is not empty; a new node needs an empty data directory",
@@ -194,6 +206,7 @@ mod tests {
             first: false,
             standby: false,
             shared_config: Some("[clock]\ntime_zone = 'Africa/Accra'\n".to_owned()),
+            recovery_key: None,
         }
     }
 

@@ -1,6 +1,9 @@
 //! The built-in certificate authority, for ports without their own PKI. A single key signs certificates for nodes,
 //! devices, systems and people. All state lives in a directory managed by an administrator.
 
+#[doc(hidden)]
+pub mod replicas;
+
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
@@ -9,7 +12,8 @@ use portcullis_domain::access::{Name, NameKind};
 use rcgen::string::Ia5String;
 use rcgen::{
     BasicConstraints, CertificateParams, CertificateRevocationListParams, DnType, ExtendedKeyUsagePurpose, IsCa,
-    Issuer, KeyIdMethod, KeyPair, KeyUsagePurpose, PKCS_ECDSA_P256_SHA256, RevokedCertParams, SanType, SerialNumber,
+    Issuer, KeyIdMethod, KeyPair, KeyUsagePurpose, PKCS_ECDSA_P256_SHA256, PublicKeyData, RevokedCertParams, SanType,
+    SerialNumber,
 };
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
@@ -137,7 +141,7 @@ impl Authority {
         std::fs::write(&certificate_file, certificate.pem()).map_err(|error| file_error(&certificate_file, error))?;
         let authority = Self::open(folder)?;
         // Write an empty CRL, so that nodes can be configured with it from the start.
-        authority.write_crl(&[])?;
+        authority.write_crl(&[], 0)?;
         Ok(authority)
     }
 
@@ -224,6 +228,20 @@ impl Authority {
     /// # Errors
     /// Fails if a host is invalid or excluded by the name constraints, or if the issuance cannot be recorded.
     pub fn issue(&self, name: &Name, hosts: &[String], lifetime: Duration) -> Result<IssuedCertificate, FileError> {
+        let key = new_key(&self.folder)?;
+        let mut issued = self.certify(name, hosts, lifetime, &key)?;
+        issued.pem.insert_str(0, &key.serialize_pem());
+        Ok(issued)
+    }
+
+    /// Signs and records a certificate for `key`. The result's `pem` has no private key.
+    fn certify(
+        &self,
+        name: &Name,
+        hosts: &[String],
+        lifetime: Duration,
+        key: &impl PublicKeyData,
+    ) -> Result<IssuedCertificate, FileError> {
         let to_error = |error: &dyn std::fmt::Display| file_error(&self.folder, error);
         let mut params = CertificateParams::default();
         params.distinguished_name = rcgen::DistinguishedName::new();
@@ -256,8 +274,7 @@ impl Authority {
         let expires_at = set_validity(&mut params, lifetime);
         let serial = random_serial();
         params.serial_number = Some(SerialNumber::from_slice(&serial));
-        let key = new_key(&self.folder)?;
-        let certificate = params.signed_by(&key, &self.issuer).map_err(|error| to_error(&error))?;
+        let certificate = params.signed_by(key, &self.issuer).map_err(|error| to_error(&error))?;
         let serial: String = serial.iter().map(|byte| format!("{byte:02x}")).collect();
         // Record the certificate before returning it, because an unrecorded certificate cannot be revoked.
         let (hosts, seconds) = (hosts.join(","), lifetime.as_secs());
@@ -270,7 +287,7 @@ impl Authority {
             &format!("{serial}\t{name}\t{hosts}\t{seconds}\t{expires_at_s}\n"),
         )?;
         Ok(IssuedCertificate {
-            pem: [key.serialize_pem(), certificate.pem(), self.certificate.clone()].concat(),
+            pem: [certificate.pem(), self.certificate.clone()].concat(),
             serial,
             ends: expires_at,
         })
@@ -332,7 +349,7 @@ impl Authority {
         let mut serials: Vec<&str> = text.lines().collect();
         serials.sort_unstable();
         serials.dedup();
-        Ok((issued.len(), self.write_crl(&serials)?))
+        Ok((issued.len(), self.write_crl(&serials, 0)?))
     }
 
     fn records_for(&self, name: &Name) -> Result<Vec<IssuanceRecord>, FileError> {
@@ -346,11 +363,7 @@ impl Authority {
     /// # Errors
     /// Fails if the record files cannot be read.
     pub fn records(&self) -> Result<Vec<IssuanceRecord>, FileError> {
-        let read = |name: &str| match std::fs::read_to_string(self.folder.join(name)) {
-            Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(String::new()),
-            text => text.map_err(|error| file_error(&self.folder.join(name), error)),
-        };
-        let (issued, revoked) = (read(ISSUED_FILE)?, read(REVOKED_SERIALS_FILE)?);
+        let (issued, revoked) = (self.read_list(ISSUED_FILE)?, self.read_list(REVOKED_SERIALS_FILE)?);
         let revoked: std::collections::HashSet<&str> = revoked.lines().collect();
         let records = issued.lines().filter_map(|line| {
             let mut fields = line.split('\t');
@@ -373,22 +386,29 @@ impl Authority {
                 revoked: revoked.contains(serial),
             })
         });
-        Ok(records.collect())
+        let mut records = Vec::from_iter(records);
+        // Entries that were merged from another copy of the CA can be older than the lines before them.
+        records.sort_by_key(|record| record.ends.and_then(|ends| ends.checked_sub(record.lifetime)));
+        Ok(records)
     }
 
-    /// Writes a CRL that revokes the given hex serial numbers.
-    fn write_crl(&self, serials: &[&str]) -> Result<PathBuf, FileError> {
+    fn read_list(&self, name: &str) -> Result<String, FileError> {
+        match std::fs::read_to_string(self.folder.join(name)) {
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(String::new()),
+            text => text.map_err(|error| file_error(&self.folder.join(name), error)),
+        }
+    }
+
+    /// Writes a CRL that revokes the given hex serial numbers. Its number exceeds `superseded` and that of this CA's CRL.
+    fn write_crl(&self, serials: &[&str], superseded: u64) -> Result<PathBuf, FileError> {
         let now = SystemTime::now();
-        let path = self.folder.join(CRL_FILE);
         // Nodes reject a lower CRL number, so it must increase even if the clock was set back.
-        let previous_number = std::fs::read(&path)
-            .ok()
-            .and_then(|content| CrlFile::parse(&content).ok()?.highest_number());
+        let previous_number = crl_number(&self.read_list(CRL_FILE).unwrap_or_default()).max(superseded);
         let seconds = now.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs();
         let list = CertificateRevocationListParams {
             this_update: now.into(),
             next_update: (now + CA_LIFETIME).into(),
-            crl_number: SerialNumber::from(seconds.max(previous_number.unwrap_or(0).saturating_add(1))),
+            crl_number: SerialNumber::from(seconds.max(previous_number.saturating_add(1))),
             issuing_distribution_point: None,
             revoked_certs: serials
                 .iter()
@@ -402,13 +422,23 @@ impl Authority {
             key_identifier_method: KeyIdMethod::Sha256,
         };
         let list = list.signed_by(&self.issuer).and_then(|list| list.pem());
-        let list = list.map_err(|error| file_error(&path, error))?;
-        replace_secret(&path, &list)?;
+        self.install_crl(&list.map_err(|error| file_error(&self.folder.join(CRL_FILE), error))?)
+    }
+
+    fn install_crl(&self, pem: &str) -> Result<PathBuf, FileError> {
+        let path = self.folder.join(CRL_FILE);
+        replace_secret(&path, pem)?;
         // The CRL is public, and a node running as another user must be able to read a copy of it.
         let made_readable = std::fs::set_permissions(&path, std::os::unix::fs::PermissionsExt::from_mode(0o644));
         made_readable.map_err(|error| file_error(&path, error))?;
         Ok(path)
     }
+}
+
+/// Returns the number of a CRL, or 0 if it has none.
+fn crl_number(pem: &str) -> u64 {
+    let list = CrlFile::parse(pem.as_bytes()).ok();
+    list.and_then(|list| list.highest_number()).unwrap_or(0)
 }
 
 /// Returns a random positive serial number without a leading zero byte.

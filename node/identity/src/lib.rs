@@ -15,6 +15,7 @@
 //! | [`web`] | TLS connections to external servers |
 //! | [`authority`] | the built-in CA, for seaports without their own PKI |
 //! | `constraints` | the hosts for which a CA can issue certificates |
+//! | `recovery_key` | the key that encrypts an installation's secrets |
 //! | [`pkcs12`] | client certificates for import into browsers |
 //! | [`web_certificate`] | a node's second certificate, for browsers |
 #![allow(clippy::missing_errors_doc)]
@@ -27,6 +28,8 @@ mod constraints;
 pub mod files;
 pub mod names;
 pub mod pkcs12;
+#[doc(hidden)]
+pub mod recovery_key;
 mod revoked;
 pub mod tls;
 pub mod validity;

@@ -43,7 +43,7 @@ use portcullis_domain::ledger::Ledger;
 use portcullis_domain::version::Rule;
 use tonic::transport::Endpoint;
 
-pub use self::personal::{MissingPersonalRecords, PersonalRecords};
+pub use self::personal::{MissingPersonalRecords, PersonalRecords, read_installation};
 pub use self::recovery::promotion::Promotion;
 pub use self::recovery::recover;
 pub use self::restore::{read_ledger, restore};

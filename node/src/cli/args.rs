@@ -102,7 +102,9 @@ Examples:
 Examples:
   portcullis setup
   portcullis setup --address 10.0.0.1 --scanner-folder /srv/scans --admin ana --role clerk
-  portcullis setup --dir pilot --address localhost")]
+  portcullis setup --dir pilot --address localhost
+  portcullis setup --invite 10.0.0.2  then there: portcullis setup --join node-2.token
+  portcullis setup --restore /mnt/backups --recovery-key key.txt")]
     Setup(SetupArgs),
     /// Run a node.
     #[command(subcommand)]

@@ -16,9 +16,9 @@ use serde_json::json;
 
 use self::cluster::ClusterSpec;
 use crate::failure::{Exit, Failure};
-use crate::installation::shared_config_for_ca;
+use crate::installation::{Installation, RECOVERY_KEY, shared_config_for_ca};
 use crate::invitation::{Invitation, parse_listen_address};
-use crate::output::Output;
+use crate::output::{Output, print_stderr};
 
 /// Manage certificates for ports without their own CA.
 #[derive(Debug, Clone, Subcommand)]
@@ -188,6 +188,35 @@ impl Kind {
 }
 
 pub(super) fn run(output: &mut Output, command: PkiCommand) -> Result<Exit, Failure> {
+    let installation = match &command {
+        PkiCommand::Issue { dir, .. }
+        | PkiCommand::Cluster { dir, .. }
+        | PkiCommand::Invite { dir, .. }
+        | PkiCommand::Renew { dir, .. }
+        | PkiCommand::Revoke { dir, .. } => Installation::of_ca(dir),
+        _ => None,
+    };
+    let Some(installation) = installation.filter(|installation| installation.config_path(RECOVERY_KEY).exists()) else {
+        return execute(output, command, false);
+    };
+    let lock = installation.lock_ca();
+    let lock = lock.map_err(|error| Failure::new(Exit::Error, format!("{error:#}")).with_field("--dir"))?;
+    let exit = execute(output, command, true)?;
+    drop(lock);
+    // The change must not be lost with this machine, so it does not wait for the next renewal.
+    let renewal = std::env::current_exe().and_then(|program| {
+        let mut renewal = std::process::Command::new(program);
+        renewal.args(installation.renewal_arguments());
+        renewal.stdout(std::process::Stdio::null()).status()
+    });
+    if !renewal.is_ok_and(|status| status.success()) {
+        print_stderr("The other members may not have this change yet; see `portcullis setup --renew`.");
+    }
+    Ok(exit)
+}
+
+/// `is_shared` is set for the CA of an installation, whose members exchange its lists.
+fn execute(output: &mut Output, command: PkiCommand, is_shared: bool) -> Result<Exit, Failure> {
     match command {
         PkiCommand::Init { dir, name } => {
             Authority::init(&dir, &name)?;
@@ -306,12 +335,16 @@ pub(super) fn run(output: &mut Output, command: PkiCommand) -> Result<Exit, Fail
                 first: false,
                 standby,
                 shared_config,
+                recovery_key: None,
             };
             write_secret(&to, &invitation.encode())?;
-            let next_step = format!(
-                "copy it to the new machine and run there: portcullis node setup {0}, or without the package: portcullis node join {0}",
-                to.display()
-            );
+            let token = to.display();
+            let next_step = match is_shared {
+                true => format!("copy it to the new machine and run there: portcullis setup --join {token}"),
+                false => format!(
+                    "copy it to the new machine and run there: portcullis node setup {token}, or without the package: portcullis node join {token}"
+                ),
+            };
             print_certificate(output, &name, &to, issued.ends, Some(next_step))?;
         }
         PkiCommand::Show { file } => {
@@ -329,9 +362,12 @@ pub(super) fn run(output: &mut Output, command: PkiCommand) -> Result<Exit, Fail
                 || json!({ "name": name.to_string(), "certificates": count, "list": revocation_list }),
                 |_| {
                     let revocation_list = revocation_list.display();
-                    format!(
-                        "Revoked {count} certificates of {name}. Copy {revocation_list} to every node (tls.revoked)."
-                    )
+                    let nodes = if is_shared {
+                        "any node that does not run setup"
+                    } else {
+                        "every node"
+                    };
+                    format!("Revoked {count} certificates of {name}. Copy {revocation_list} to {nodes} (tls.revoked).")
                 },
             )?;
         }

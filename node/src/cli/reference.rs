@@ -8,7 +8,7 @@ use portcullis_domain::access::Role;
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::gate::Blocker;
 use portcullis_domain::targeting::VISIBLE_FINDINGS;
-use portcullis_server::access::methods::{Callers, METHODS};
+use portcullis_server::access::methods::{Callers, METHODS, certificate_names};
 use portcullis_test_support::ReferencePage;
 
 use super::Cli;
@@ -235,6 +235,9 @@ fn every_role_and_method_is_listed() {
             Callers::Devices => "`device`, or a device's own certificate".to_owned(),
             Callers::Roles(roles) => code_spans(BTreeSet::from_iter(roles.iter().map(|role| role.as_str()))),
         };
+        let callers = certificate_names(path).map_or(callers, |names| {
+            format!("no role: only the certificate of `{}`", names.join("` or `"))
+        });
         (format!("### {service}"), format!("`{method}` | {purpose} | {callers}"))
     });
     page.fill("methods", &tables_by_heading("Method | Purpose | Roles", rows));

@@ -36,7 +36,7 @@ pub struct RestoreArgs {
     #[arg(long, value_name = "DIR", required_unless_present = "config")]
     data_dir: Option<PathBuf>,
     /// ID of the node. With TLS, it must match the node's certificate.
-    #[arg(long, value_name = "ID", required_unless_present = "config")]
+    #[arg(long, value_name = "ID", required_unless_present_any = ["config", "for_setup"])]
     node_id: Option<NodeId>,
     /// Address that the node will listen on.
     #[arg(long, value_name = "HOST:PORT", required_unless_present = "config")]
@@ -47,6 +47,9 @@ pub struct RestoreArgs {
     /// Make a test copy, even if the backup's cluster still runs.
     #[arg(long)]
     rehearsal: bool,
+    /// Choose an unused node ID unless there is a configuration, and omit the steps that `setup` takes itself.
+    #[arg(long, hide = true, conflicts_with = "node_id")]
+    for_setup: bool,
 }
 
 /// Arguments of `portcullis cluster recover`.
@@ -65,7 +68,7 @@ struct RestoredNode {
     backup: Backup,
     cluster: ClusterId,
     node: NodeId,
-    data_dir: PathBuf,
+    data_dir: Option<PathBuf>,
     /// Messages about the other backups that supplied personal records.
     personal_data_sources: Vec<String>,
     undone: UndoneChanges,
@@ -81,7 +84,7 @@ pub(super) async fn restore(output: &mut Output, args: &RestoreArgs) -> Result<E
         .as_deref()
         .map(this_node::load_config_and_identity)
         .transpose()?;
-    let (data_dir, node, address) = match &config {
+    let (data_dir, mut node, address) = match &config {
         Some(config) => (config.node.data_dir.clone(), config.node.id, this_node::address(config)),
         None => (
             args.data_dir.clone().unwrap_or_default(),
@@ -89,7 +92,7 @@ pub(super) async fn restore(output: &mut Output, args: &RestoreArgs) -> Result<E
             args.address.clone().unwrap_or_default(),
         ),
     };
-    if node == NodeId::NONE {
+    if node == NodeId::NONE && !args.for_setup {
         return Err(Failure::usage(
             if config.is_some() { "node.id" } else { "--node-id" },
             "node IDs start at 1",
@@ -107,7 +110,7 @@ pub(super) async fn restore(output: &mut Output, args: &RestoreArgs) -> Result<E
     args.source.require_single_cluster().await?;
     let (store, scratch) = (store_url(&args.source.from), parent_of(&data_dir));
     let stored = args.source.find_in_store(&scratch).await?;
-    if !args.rehearsal {
+    if !args.rehearsal || node == NodeId::NONE {
         let ledger = match &stored {
             Some((store, record, work_dir)) => Box::pin(store.read_ledger(record, work_dir.path())).await,
             None => backup::read_ledger(&args.source.from),
@@ -115,7 +118,16 @@ pub(super) async fn restore(output: &mut Output, args: &RestoreArgs) -> Result<E
         let ledger = Box::new(ledger.map_err(|error| to_failure(&error))?);
         let mut configured = config.as_ref().map(this_node::endpoints).unwrap_or_default();
         configured.extend(args.config.as_deref().map(peers_of_config).unwrap_or_default());
-        former_cluster::ensure_stopped(&ledger, configured).await?;
+        if !args.rehearsal {
+            former_cluster::ensure_stopped(&ledger, configured).await?;
+        }
+        if node == NodeId::NONE {
+            let used = ledger
+                .roster()
+                .map(|(id, _)| id)
+                .chain(ledger.nodes().map(|(id, _)| id));
+            node = NodeId(used.map(|id| id.0).max().unwrap_or(0) + 1);
+        }
     }
     let restored = match stored {
         Some((store, record, work_dir)) => {
@@ -140,6 +152,7 @@ pub(super) async fn restore(output: &mut Output, args: &RestoreArgs) -> Result<E
     let undone = UndoneChanges::find_and_store(&data_dir, backup.manifest.cluster, store, &scratch).await;
     let undone = undone.map_err(|error| to_failure(&error))?;
     let mut next_steps = match &config {
+        _ if args.for_setup => Vec::new(),
         Some(config) => startup_steps(config, cluster),
         None => vec![format!(
             "On a non-loopback address the node needs [tls] with a certificate for node/{0}: portcullis pki issue --dir DIR node {0} --address HOST",
@@ -155,7 +168,7 @@ pub(super) async fn restore(output: &mut Output, args: &RestoreArgs) -> Result<E
     }
     next_steps
         .push("Roles that were revoked after the backup are valid again: check `portcullis access ls`.".to_owned());
-    let suggested_config = config.is_none().then(|| {
+    let suggested_config = (config.is_none() && !args.for_setup).then(|| {
         format!(
             "[cluster]\nid = \"{cluster}\"\n\n[node]\nid = {}\ndata_dir = {data_dir:?}\nlisten = {address:?}",
             node.0
@@ -167,7 +180,8 @@ pub(super) async fn restore(output: &mut Output, args: &RestoreArgs) -> Result<E
             backup,
             cluster,
             node,
-            data_dir,
+            // Setup moves the directory afterwards.
+            data_dir: Some(data_dir).filter(|_| !args.for_setup),
             personal_data_sources,
             undone,
             next_steps,
@@ -241,7 +255,7 @@ async fn recover_node(config: &NodeConfig, target_dir: Option<&Path>) -> anyhow:
         backup,
         cluster,
         node,
-        data_dir,
+        data_dir: Some(data_dir),
         personal_data_sources: Vec::new(),
         undone,
         next_steps,
@@ -293,7 +307,7 @@ fn print_restore_summary(output: &mut Output, restored: RestoredNode) -> Result<
     report_damage(&damage);
     next_steps.extend(undone.recovery_steps());
     next_steps.push(
-        "Add nodes with IDs that the old cluster never used: `portcullis pki invite`, or without TLS `cluster join`."
+        "Add nodes with IDs that the old cluster never used: `portcullis setup --invite`, `pki invite`, or without TLS `cluster join`."
             .to_owned(),
     );
     next_steps.push(
@@ -316,8 +330,8 @@ fn print_restore_summary(output: &mut Output, restored: RestoredNode) -> Result<
             })
         },
         |layout| {
-            let facts = layout.key_values(&[
-                ("data directory", data_dir.display().to_string()),
+            let mut facts = Vec::from_iter(data_dir.map(|dir| ("data directory", dir.display().to_string())));
+            facts.extend([
                 ("cluster", format!("{cluster}, new")),
                 (
                     "restored from",
@@ -327,7 +341,7 @@ fn print_restore_summary(output: &mut Output, restored: RestoredNode) -> Result<
                 ("raw readings", describe_readings(&readings)),
                 ("personal data", [&[describe_personal_data(personal)], &personal_data_sources[..]].concat().join("; ")),
             ]);
-            let mut parts = vec![facts];
+            let mut parts = vec![layout.key_values(&facts)];
             parts.extend(undone.render(layout));
             parts.push(layout.section("Next", |layout| layout.bullets(&next_steps)));
             parts.extend(suggested_config.map(|suggested_config| layout.section("Start the node with these settings:", |_| suggested_config)));

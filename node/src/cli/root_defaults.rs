@@ -6,7 +6,7 @@ use clap::ArgMatches;
 use clap::parser::ValueSource;
 
 use super::GlobalOptions;
-use crate::installation::{INSTALLED_BINARY, Installation, NODE_IDENTITY, ROOT_IDENTITY};
+use crate::installation::{INSTALLED_BINARY, Installation, NODE_IDENTITY};
 
 /// Commands that get no defaults, because they start their own nodes or have their own identity.
 const INDEPENDENT_COMMANDS: [&str; 11] = [
@@ -35,7 +35,11 @@ pub(super) fn apply(matches: &ArgMatches, global: &mut GlobalOptions) {
     // `user confirm` requires the node's own key; no role allows root to confirm an account.
     let is_user_confirm =
         matches!(matches.subcommand(), Some(("user", user)) if user.subcommand_name() == Some("confirm"));
-    let default_identity = if is_user_confirm { NODE_IDENTITY } else { ROOT_IDENTITY };
+    let default_identity = if is_user_confirm {
+        NODE_IDENTITY
+    } else {
+        settings.root_identity()
+    };
     // Only the installed binary gets the defaults, so that a test build cannot reach the production cluster by
     // accident.
     if current_exe == settings.program || current_exe == Path::new(INSTALLED_BINARY) {

@@ -8,6 +8,14 @@ use portcullis_domain::id::TerminalId;
 
 /// Arguments of `portcullis setup`.
 #[derive(Debug, Clone, clap::Args)]
+#[command(
+    group = clap::ArgGroup::new("shared").multiple(true).args([
+        "scanner_folder", "document_folder", "terminal", "time_zone", "office", "scan", "admin", "roles", "backup_to", "allow",
+    ]),
+    group = clap::ArgGroup::new("machine").multiple(true).args([
+        "address", "port", "listen", "certificate", "key", "no_certificate", "foreground",
+    ]),
+)]
 pub struct SetupArgs {
     /// IP address or host name at which browsers reach this machine; by default its address, if it has only one.
     #[arg(long, value_name = "HOST")]
@@ -67,10 +75,49 @@ pub struct SetupArgs {
     /// Return to the cluster as a new node, after this machine has lost its data. Name a node if setup knows of none.
     #[arg(long, value_name = "HOST:PORT", num_args = 0.., value_delimiter = ',')]
     pub(crate) rejoin: Option<Vec<String>>,
-    /// Only renew the certificates that are due. This also happens automatically.
-    #[arg(long, conflicts_with_all = [
-        "address", "port", "listen", "scanner_folder", "terminal", "time_zone", "admin", "roles", "backup_to",
-        "certificate", "key", "no_certificate", "allow", "foreground", "document_folder", "scan", "office", "rejoin",
-    ])]
+    /// Only write a token with which the machine at this IP address joins, and can take over everything.
+    #[arg(long, value_name = "IP[:PORT]", conflicts_with_all = ["shared", "machine", "rejoin", "renew"])]
+    pub(crate) invite: Option<String>,
+    /// The lost node that the invited machine replaces; by default the one with that address, if any.
+    #[arg(long, value_name = "ID", requires = "invite")]
+    pub(crate) replace: Option<u64>,
+    /// Join an installation with a token from `setup --invite`, or as a node alone with one from `pki invite`.
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["shared", "port", "listen", "rejoin", "invite", "renew"])]
+    pub(crate) join: Option<PathBuf>,
+    /// Rebuild a lost office from its backups.
+    #[arg(long, value_name = "DIR|URL", conflicts_with_all = ["rejoin", "invite", "join", "renew"])]
+    pub(crate) restore: Option<String>,
+    /// ID of the backup to restore; by default the newest. Required if the store holds several clusters.
+    #[arg(long, value_name = "ID", requires = "restore")]
+    pub(crate) backup: Option<String>,
+    /// Restore a test copy, even if the office still runs.
+    #[arg(long, requires = "restore")]
+    pub(crate) rehearsal: bool,
+    /// File with the recovery key, or - for standard input. A restore then keeps the CA, and a member gets it.
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["rejoin", "invite", "renew"])]
+    pub(crate) recovery_key: Option<PathBuf>,
+    /// Only exchange settings with the other members, and renew the certificates that are due. This also happens automatically.
+    #[arg(long, conflicts_with_all = ["shared", "machine", "rejoin"])]
     pub(crate) renew: bool,
+}
+
+impl SetupArgs {
+    /// Returns whether an option is given that only a machine with the CA can apply.
+    pub(crate) fn needs_full_member(&self) -> bool {
+        let texts = [
+            &self.scanner_folder,
+            &self.document_folder,
+            &self.time_zone,
+            &self.office,
+            &self.scan,
+            &self.admin,
+            &self.backup_to,
+        ];
+        texts.into_iter().any(Option::is_some)
+            || (self.address.is_some() && self.certificate.is_none())
+            || self.listen.is_some()
+            || self.terminal.is_some()
+            || self.rejoin.is_some()
+            || !(self.roles.is_empty() && self.allow.is_empty())
+    }
 }

@@ -1,43 +1,40 @@
 //! Manages the installation's CA, and issues and renews its certificates.
 
-use std::fs::File;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::time::{Duration, SystemTime};
 
 use anyhow::{Context as _, anyhow, ensure};
 use portcullis_domain::access::Name;
 use portcullis_identity::authority::{Authority, CRL_FILE};
+use portcullis_identity::recovery_key::RecoveryKey;
 use portcullis_identity::web_certificate::WebCertificate;
 use portcullis_identity::{Identity, IdentityFiles};
 
 use super::configuration::node_name;
-use super::{commands, network};
+use super::{network, recovery_key};
 use crate::cli::SetupArgs;
 use crate::installation::{
-    CertificateHolder, DOCUMENTS_IDENTITY, GATEWAY_IDENTITY, Installation, NODE_IDENTITY, ROOT_IDENTITY, Settings,
-    WEB_CERTIFICATE, WORKER_IDENTITY,
+    CA_DIRECTORY, CertificateHolder, DOCUMENTS_IDENTITY, GATEWAY_IDENTITY, Installation, NODE_IDENTITY, ROOT_IDENTITY,
+    Settings, WEB_CERTIFICATE, WORKER_IDENTITY,
 };
 use crate::output::print_stderr;
 
-const CA_DIRECTORY: &str = "pki";
-const HOLDERS: [CertificateHolder; 5] = [
+pub(super) const HOLDERS: [CertificateHolder; 5] = [
     NODE_IDENTITY,
     GATEWAY_IDENTITY,
     DOCUMENTS_IDENTITY,
     WORKER_IDENTITY,
     ROOT_IDENTITY,
 ];
-const LIFETIME: Duration = Duration::from_secs(90 * 24 * 3600);
+pub(super) const LIFETIME: Duration = Duration::from_secs(90 * 24 * 3600);
 /// A third of the lifetime. The nodes raise an alarm a day later.
 const RENEW_BEFORE: Duration = Duration::from_secs(30 * 24 * 3600);
-/// Kept short, because a suspended machine may wake up with expired certificates.
-const CHECK_INTERVAL: Duration = Duration::from_secs(60);
 
 pub(super) fn open_ca(installation: &Installation) -> anyhow::Result<Authority> {
     let dir = installation.config_path(CA_DIRECTORY);
     ensure!(
         dir.exists(),
-        "the CA is missing; copy {} back from where you keep it",
+        "the CA is missing from {}; get it from the cluster with `portcullis setup --recovery-key FILE`",
         dir.display()
     );
     Ok(Authority::open(&dir)?)
@@ -60,7 +57,7 @@ pub(super) fn check(installation: &Installation, settings: &Settings, args: &Set
             args.certificate.is_none() || !web.validity().is_expired(),
             "--certificate: it has expired; give a current one"
         );
-    } else if settings.provisioned {
+    } else if settings.provisioned && !settings.plain {
         let authority = open_ca(installation)?;
         let mut other_certificates = authority.records()?;
         let own_names = HOLDERS.map(|holder| certified_name(installation, holder));
@@ -82,51 +79,51 @@ fn allowed_hosts(allow: &[String]) -> anyhow::Result<Vec<String>> {
         .collect()
 }
 
-/// Creates the CA or extends its name constraints, and issues the certificates that are missing or due for renewal.
-pub(super) fn install(installation: &Installation, settings: &Settings, allow: &[String]) -> anyhow::Result<()> {
+pub(super) fn create_ca(installation: &Installation, hosts: &[String]) -> anyhow::Result<()> {
+    let dir = installation.config_path(CA_DIRECTORY);
+    // Renamed when complete, so that an interruption leaves no partial CA.
+    let staged = dir.with_extension("new");
+    let _ = std::fs::remove_dir_all(&staged);
+    std::fs::DirBuilder::new().mode(0o700).create(&staged)?;
+    Authority::init_constrained(&staged, "port", hosts)?;
+    Ok(std::fs::rename(&staged, &dir)?)
+}
+
+/// Creates the CA and the recovery key, or extends the CA's name constraints. Issues the certificates that are missing
+/// or due for renewal.
+pub(super) fn install(
+    installation: &Installation,
+    settings: &Settings,
+    allow: &[String],
+    rejoins: bool,
+) -> anyhow::Result<()> {
+    if settings.plain {
+        return copy_web_certificate(installation, settings);
+    }
     let mut hosts = allowed_hosts(allow)?;
     hosts.extend(settings.certificate.is_none().then(|| settings.address.clone()));
-    let dir = installation.config_path(CA_DIRECTORY);
-    if !dir.exists() && !settings.provisioned {
+    if !installation.config_path(CA_DIRECTORY).exists() && !settings.provisioned {
         hosts.push(settings.listen.ip().to_string());
-        // Renamed when complete, so that an interruption leaves no partial CA.
-        let staged = dir.with_extension("new");
-        let _ = std::fs::remove_dir_all(&staged);
-        std::fs::DirBuilder::new().mode(0o700).create(&staged)?;
-        Authority::init_constrained(&staged, "port", &hosts)?;
-        std::fs::rename(&staged, &dir)?;
+        create_ca(installation, &hosts)?;
     }
     let authority = open_ca(installation)?;
+    if recovery_key::load(installation)?.is_none() {
+        recovery_key::save(installation, &RecoveryKey::generate())?;
+    }
     if !hosts.iter().all(|host| authority.permits(host)) {
         authority.permit_hosts(&hosts)?;
         print_stderr(
             "The CA now covers more hosts. Import it into the browsers again, and renew other machines' certificates.",
         );
     }
-    issue_due_certificates(installation, settings, SystemTime::now()).map(drop)
+    // A machine that rejoins gets a certificate for its new node id instead.
+    let holders = HOLDERS
+        .into_iter()
+        .filter(|holder| *holder != NODE_IDENTITY || !rejoins);
+    issue_due(installation, settings, &Vec::from_iter(holders)).map(drop)
 }
 
-/// Renews the certificates that are due, and returns their names. Needs no running node.
-pub(super) async fn renew(installation: &Installation, settings: &Settings) -> anyhow::Result<Vec<String>> {
-    let renewed = issue_due_certificates(installation, settings, SystemTime::now())?;
-    // A node keeps warning that a client's certificate expires until it sees the renewed one. Running services keep
-    // their connections and so never present it. Make one call to every node with each new certificate instead.
-    for holder in renewed.iter().filter(|holder| **holder != NODE_IDENTITY) {
-        for endpoint in settings.endpoints() {
-            let mut command = commands::command_as(installation, settings, *holder);
-            let _ = command
-                .args(["whoami", "--timeout=2s", "--endpoint", &endpoint])
-                .output()
-                .await;
-        }
-    }
-    Ok(renewed
-        .iter()
-        .map(|holder| certified_name(installation, *holder))
-        .collect())
-}
-
-fn certified_name(installation: &Installation, holder: CertificateHolder) -> String {
+pub(super) fn certified_name(installation: &Installation, holder: CertificateHolder) -> String {
     match holder {
         NODE_IDENTITY => node_name(installation),
         _ => holder.name.to_owned(),
@@ -152,26 +149,26 @@ fn node_hosts(authority: &Authority, settings: &Settings) -> Vec<String> {
     hosts
 }
 
-pub(super) async fn renew_forever(installation: &Installation, settings: &Settings) {
-    loop {
-        tokio::time::sleep(CHECK_INTERVAL).await;
-        if let Err(error) = renew(installation, settings).await {
-            print_stderr(format!("The certificates could not be renewed: {error:#}"));
-        }
-    }
-}
-
-fn issue_due_certificates(
+/// Renews those certificates of `holders` that are due, and returns their holders.
+pub(super) fn issue_due(
     installation: &Installation,
     settings: &Settings,
+    holders: &[CertificateHolder],
+) -> anyhow::Result<Vec<CertificateHolder>> {
+    issue_due_at(installation, settings, holders, SystemTime::now())
+}
+
+fn issue_due_at(
+    installation: &Installation,
+    settings: &Settings,
+    holders: &[CertificateHolder],
     now: SystemTime,
 ) -> anyhow::Result<Vec<CertificateHolder>> {
-    let (authority, dir) = (open_ca(installation)?, installation.config_path(CA_DIRECTORY));
-    // Lock the CA, because the renewal timer may fire while setup is running.
-    let lock = File::open(&dir)?;
-    lock.lock()?;
+    let authority = open_ca(installation)?;
+    let _lock = installation.lock_ca()?;
+    installation.write_config(CRL_FILE, authority.lists()?.crl)?;
     let mut renewed = Vec::new();
-    for holder in HOLDERS {
+    for &holder in holders {
         if holder == DOCUMENTS_IDENTITY && settings.document_folder.is_none() {
             continue;
         }
@@ -180,22 +177,40 @@ fn issue_due_certificates(
             _ => Vec::new(),
         };
         let mut pem = std::fs::read_to_string(installation.config_path(holder.file)).unwrap_or_default();
-        if !pem.ends_with(authority.certificate()) || !is_current(installation, holder, &hosts, now) {
+        if !pem.ends_with(authority.certificate()) || !is_current(installation, holder, holder.file, &hosts, now) {
+            ensure!(
+                holder != NODE_IDENTITY
+                    || settings.peers.is_empty()
+                    || !is_revoked(&authority, &node_name(installation))?,
+                "{} was revoked, so it gets no certificate; delete its data directory, and join again with a token from \
+                 `portcullis setup --invite`",
+                node_name(installation)
+            );
             pem = issue(&authority, &certified_name(installation, holder), &hosts)?;
             renewed.push(holder);
         }
         installation.write_config(holder.file, &pem)?;
     }
-    let list = std::fs::read_to_string(dir.join(CRL_FILE)).context("reading the CA's revocation list")?;
-    installation.write_config(CRL_FILE, &list)?;
     copy_web_certificate(installation, settings)?;
     Ok(renewed)
 }
 
-fn is_current(installation: &Installation, holder: CertificateHolder, hosts: &[String], now: SystemTime) -> bool {
-    let file = installation.config_path(holder.file);
+fn is_revoked(authority: &Authority, name: &str) -> anyhow::Result<bool> {
+    let latest = authority.records()?.into_iter().rfind(|record| record.name == name);
+    Ok(latest.is_some_and(|record| record.revoked))
+}
+
+/// Returns whether `file` has a valid certificate for `holder` and `hosts` that is not due for renewal.
+pub(super) fn is_current(
+    installation: &Installation,
+    holder: CertificateHolder,
+    file: &str,
+    hosts: &[String],
+    now: SystemTime,
+) -> bool {
+    let file = installation.config_path(file);
     let files = IdentityFiles {
-        revoked: Some(installation.config_path(CA_DIRECTORY).join(CRL_FILE)),
+        revoked: Some(installation.config_path(CRL_FILE)),
         ..IdentityFiles::from_bundle(&file)
     };
     let name = certified_name(installation, holder);
@@ -209,12 +224,12 @@ fn is_current(installation: &Installation, holder: CertificateHolder, hosts: &[S
 
 /// Copies the user-supplied web certificate into the configuration directory, because the service user may be unable to
 /// read the original files. Keeps the previous copy if the files are missing or invalid.
-fn copy_web_certificate(installation: &Installation, settings: &Settings) -> anyhow::Result<()> {
+pub(super) fn copy_web_certificate(installation: &Installation, settings: &Settings) -> anyhow::Result<()> {
     let Some((certificate, key)) = settings.certificate.as_ref().filter(|(_, key)| key.exists()) else {
         return Ok(());
     };
     let problem = match WebCertificate::read(certificate, key) {
-        Ok(web) if web.covers(&settings.address) => return installation.write_config(WEB_CERTIFICATE, &web.to_pem()),
+        Ok(web) if web.covers(&settings.address) => return installation.write_config(WEB_CERTIFICATE, web.to_pem()),
         Ok(_) => format!("{} is not valid for {}", certificate.display(), settings.address),
         Err(error) => error.to_string(),
     };
@@ -235,10 +250,10 @@ mod tests {
                         document_folder = ''\n\
                         backup_to = ''\nadmin = ''\npending_roles = []\npeers = []\nprogram = ''\nprovisioned = false";
         let mut settings: Settings = toml::from_str(settings).unwrap();
-        install(installation, &settings, &[]).unwrap();
+        install(installation, &settings, &[], false).unwrap();
         let due = |settings: &Settings, days: u64| {
             let now = SystemTime::now() + Duration::from_secs(days * 24 * 3600);
-            issue_due_certificates(installation, settings, now).unwrap()
+            issue_due_at(installation, settings, &HOLDERS, now).unwrap()
         };
         assert!(due(&settings, 59).is_empty());
         assert_eq!(due(&settings, 61), HOLDERS);
@@ -258,12 +273,22 @@ mod tests {
         assert_eq!(node_name(installation), "node/4");
 
         settings.address = "scan.customs.example".to_owned();
-        install(installation, &settings, &[]).unwrap();
+        install(installation, &settings, &[], false).unwrap();
         assert!(is_current(
             installation,
             NODE_IDENTITY,
-            &[settings.address],
+            NODE_IDENTITY.file,
+            std::slice::from_ref(&settings.address),
             SystemTime::now()
         ));
+
+        // The only member may change its key by revoking it. In a cluster, a revocation ends the membership.
+        let revoke_node = || open_ca(installation).unwrap().revoke(&"node/4".parse().unwrap());
+        revoke_node().unwrap();
+        assert_eq!(due(&settings, 0), [NODE_IDENTITY]);
+        revoke_node().unwrap();
+        settings.peers.push("10.0.0.2:7401".to_owned());
+        let refusal = issue_due(installation, &settings, &HOLDERS).unwrap_err();
+        assert!(refusal.to_string().contains("node/4 was revoked"), "{refusal}");
     }
 }

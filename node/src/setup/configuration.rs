@@ -18,28 +18,31 @@ use super::questions::backup_directory;
 use super::token::PACKAGED_CONFIG;
 use crate::installation::{
     DOCUMENTS_IDENTITY, GATEWAY_CONFIG, GATEWAY_IDENTITY, Installation, NODE_CONFIG, NODE_IDENTITY, ROOT_IDENTITY,
-    Settings, WEB_CERTIFICATE,
+    SETTINGS_FILE, Settings, WEB_CERTIFICATE,
 };
 use crate::output::print_stderr;
 use crate::ownership::SERVICE_USER;
 
 /// The name under which the scanner is registered.
 pub(super) const SCANNER: &str = "scanner-1";
+/// Tells a gateway or the worker its machine's node, so that only one member runs each of them at a time.
+pub(super) const MEMBER_VARIABLE: &str = "FAILOVER_MEMBER";
 
-/// Fails if the machine has a node that setup did not configure. Also fails if an installation's data is missing,
-/// because setup would replace it with an empty cluster, unless the machine is to rejoin the other nodes.
+/// Returns whether the machine has a node that was configured without setup.
+pub(super) fn has_foreign_node(installation: &Installation) -> bool {
+    let config = installation.config_path(NODE_CONFIG);
+    !installation.config_path(SETTINGS_FILE).exists() && config.exists() && !is_packaged_default(&config)
+}
+
+/// Fails if an installation's data is missing, because setup would replace it with an empty cluster, unless the machine
+/// is to join the other nodes.
 pub(super) fn check_existing(
     installation: &Installation,
     saved: Option<&Settings>,
     rejoin: bool,
 ) -> anyhow::Result<()> {
-    let (config, data) = (installation.config_path(NODE_CONFIG), data_directory(installation)?);
-    ensure!(
-        saved.is_some() || !config.exists() || is_packaged_default(&config),
-        "{} was not written by setup; edit it by hand, or move it away first",
-        config.display()
-    );
-    let is_lost = saved.is_some_and(|saved| saved.provisioned) && is_empty(&data);
+    let data = data_directory(installation)?;
+    let is_lost = saved.is_some_and(|saved| saved.provisioned && !saved.joining) && is_empty(&data);
     ensure!(
         is_lost || !rejoin,
         "--rejoin: it is for an installation that has lost its data in {}; run setup without it",
@@ -48,9 +51,8 @@ pub(super) fn check_existing(
     ensure!(
         !is_lost || rejoin,
         "{} holds no cluster; mount its disk. If the data is lost and other nodes still run, add --rejoin. Otherwise \
-         restore a backup with `portcullis cluster restore --config {} --from URL`",
-        data.display(),
-        config.display()
+         restore a backup with --restore URL",
+        data.display()
     );
     Ok(())
 }
@@ -72,13 +74,22 @@ pub(super) fn read_config(installation: &Installation, name: &str) -> anyhow::Re
 }
 
 /// Returns the configured data directory, which may have been moved, for example by `cluster recover --to`.
-fn data_directory(installation: &Installation) -> anyhow::Result<PathBuf> {
+pub(super) fn data_directory(installation: &Installation) -> anyhow::Result<PathBuf> {
     let config = read_config(installation, NODE_CONFIG)?;
     let configured = config.get("node").and_then(|node| node.get("data_dir")?.as_str());
     Ok(configured.map_or_else(
         || installation.data_dir.clone(),
         |path| installation.config_dir.join(path),
     ))
+}
+
+pub(super) fn has_data(installation: &Installation) -> anyhow::Result<bool> {
+    Ok(!is_empty(&data_directory(installation)?))
+}
+
+pub(super) fn load_node_config(installation: &Installation) -> anyhow::Result<NodeConfig> {
+    let file = installation.config_path(NODE_CONFIG);
+    Ok(NodeConfig::load(Some(&file), std::iter::empty(), &[])?)
 }
 
 /// Returns the id of this machine's node: that of its data, or else that of its certificate. The first node has id 1.
@@ -115,6 +126,13 @@ pub(super) fn create_directories(
     settings: &Settings,
     saved: Option<&Settings>,
 ) -> anyhow::Result<()> {
+    if settings.plain {
+        return Ok(());
+    }
+    let consequence = |alone: &'static str, otherwise: &'static str| match settings.peers.is_empty() {
+        true => alone,
+        false => otherwise,
+    };
     let folder = &settings.scanner_folder;
     if saved.is_none_or(|saved| saved.scanner_folder != *folder) {
         if !folder.exists() {
@@ -123,7 +141,8 @@ pub(super) fn create_directories(
         }
         check_access(installation, folder, "-r", "read").context("--scanner-folder")?;
     } else if let Err(error) = check_access(installation, folder, "-r", "read") {
-        print_stderr(format!("Warning: no scans will arrive, because {error}."));
+        let effect = consequence("no scans will arrive", "this machine cannot read the scans");
+        print_stderr(format!("Warning: {effect}, because {error}."));
     }
     let is_new_store = saved.is_none_or(|saved| saved.backup_to != settings.backup_to);
     if let Some(backups) = backup_directory(&settings.backup_to) {
@@ -138,7 +157,10 @@ pub(super) fn create_directories(
             }
         }
         match check_access(installation, &backups, "-w", "write to") {
-            Err(error) if !is_new_store => print_stderr(format!("Warning: backups will fail, because {error}.")),
+            Err(error) if !is_new_store => {
+                let effect = consequence("backups will fail", "this machine cannot make backups");
+                print_stderr(format!("Warning: {effect}, because {error}."));
+            }
             result => result.context("--backup-to")?,
         }
     }
@@ -195,9 +217,9 @@ pub(super) fn write(installation: &Installation, settings: &Settings, use_system
     let text = |text: &str| Some(Value::from(text));
     let (data, listen) = (data_directory(installation)?, settings.listen.to_string());
     let web = path(&installation.config_path(WEB_CERTIFICATE)).filter(|_| settings.certificate.is_some());
-    let join = match settings.replaces {
-        Some(_) => settings.peers.clone(),
-        None => vec![listen.clone()],
+    let join = match settings.is_joining() {
+        true => settings.peers.clone(),
+        false => vec![listen.clone()],
     };
     let mut keys = vec![
         ("node.data_dir", path(&data)),
@@ -214,7 +236,7 @@ pub(super) fn write(installation: &Installation, settings: &Settings, use_system
         keys.push(("log.filter", text("warn")));
     }
     update_config(installation, NODE_CONFIG, keys)?;
-    NodeConfig::load(Some(&installation.config_path(NODE_CONFIG)), std::iter::empty(), &[])?;
+    load_node_config(installation)?;
 
     let folder = format!("scanners.{SCANNER}.folder");
     let keys = vec![
@@ -225,7 +247,7 @@ pub(super) fn write(installation: &Installation, settings: &Settings, use_system
     update_config(installation, GATEWAY_CONFIG, keys)?;
     write_gateway_environment(installation, settings)?;
 
-    if settings.replaces.is_some() {
+    if settings.is_joining() {
         create_directory(&data, 0o700)?;
     } else if is_empty(&data) {
         // Renamed when complete, so that an interruption leaves no partial cluster.
@@ -240,7 +262,7 @@ pub(super) fn write(installation: &Installation, settings: &Settings, use_system
 }
 
 pub(super) fn write_gateway_environment(installation: &Installation, settings: &Settings) -> anyhow::Result<()> {
-    let endpoints = settings.endpoints().join(",");
+    let (endpoints, member) = (settings.endpoints().join(","), node_id(installation).0);
     let edi = settings
         .document_folder
         .is_some()
@@ -248,7 +270,7 @@ pub(super) fn write_gateway_environment(installation: &Installation, settings: &
     for (name, holder) in edi.into_iter().chain([("gateway.environment", GATEWAY_IDENTITY)]) {
         let identity = installation.config_path(holder.file);
         let content = format!(
-            "PORTCULLIS_ENDPOINT={endpoints}\nPORTCULLIS_IDENTITY={}\n",
+            "PORTCULLIS_ENDPOINT={endpoints}\nPORTCULLIS_IDENTITY={}\n{MEMBER_VARIABLE}={member}\n",
             identity.display()
         );
         installation.write_config(name, &content)?;
@@ -279,10 +301,10 @@ pub(super) fn replace_config(installation: &Installation, name: &str, table: &Ta
     if !previous.is_empty() {
         installation.write_config(&format!("{name}.old"), &previous)?;
     }
-    installation.write_config(name, &toml::to_string(table)?)
+    installation.write_config(name, toml::to_string(table)?)
 }
 
-fn set_dotted_key(table: &mut Table, key: &str, value: Option<Value>) -> Option<()> {
+pub(super) fn set_dotted_key(table: &mut Table, key: &str, value: Option<Value>) -> Option<()> {
     if let Some((section, rest)) = key.split_once('.') {
         let section = table.entry(section).or_insert(Value::Table(Table::new()));
         return set_dotted_key(section.as_table_mut()?, rest, value);

@@ -67,7 +67,7 @@ pub(super) fn create(installation: &Installation, folder: &Path, previous: Optio
         );
     }
     match check_access(installation, folder, "-w", "write to") {
-        Err(error) if !is_new => print_stderr(format!("Warning: no documents will arrive, because {error}.")),
+        Err(error) if !is_new => print_stderr(format!("Warning: this machine cannot read documents, because {error}.")),
         result => result.context("--document-folder")?,
     }
     create_directory(&installation.edi_state, 0o700)?;

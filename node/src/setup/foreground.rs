@@ -8,9 +8,10 @@ use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
 use super::commands;
+use super::configuration::{MEMBER_VARIABLE, node_id};
 use crate::installation::{
     CertificateHolder, DOCUMENTS_IDENTITY, GATEWAY_CONFIG, GATEWAY_IDENTITY, Installation, NODE_CONFIG, NODE_IDENTITY,
-    PARTNERS_CONFIG, Settings,
+    PARTNERS_CONFIG, Settings, WORKER_IDENTITY,
 };
 use crate::output::print_stderr;
 
@@ -34,6 +35,15 @@ pub(crate) fn stop_with_supervisor() {
 pub(super) struct Children(Vec<(CancellationToken, JoinHandle<()>)>);
 
 impl Children {
+    /// Starts the gateways and the worker, unless the machine is a plain member.
+    pub(super) fn start_clients(&mut self, installation: &Installation, settings: &Settings) {
+        let documents = settings.document_folder.as_ref().map(|_| DOCUMENTS_IDENTITY);
+        let services = [GATEWAY_IDENTITY, WORKER_IDENTITY].into_iter().chain(documents);
+        for service in services.filter(|_| !settings.plain) {
+            self.start(installation, settings, service);
+        }
+    }
+
     /// Starts the node, a gateway or the worker, and restarts it whenever it exits.
     pub(super) fn start(&mut self, installation: &Installation, settings: &Settings, service: CertificateHolder) {
         let mut command = commands::command_as(installation, settings, service);
@@ -53,6 +63,7 @@ impl Children {
         // A separate process group shields the child from Ctrl-C, so that the supervisor controls the shutdown order.
         command
             .env(SUPERVISOR_VARIABLE, std::process::id().to_string())
+            .env(MEMBER_VARIABLE, node_id(installation).0.to_string())
             .stdout(std::io::stderr())
             .process_group(0);
         let stop = CancellationToken::new();
@@ -60,11 +71,21 @@ impl Children {
         self.0.push((stop, task));
     }
 
+    pub(super) async fn stop_clients(&mut self) {
+        self.stop_after(1).await;
+    }
+
     /// Stops the node last, so that its clients can finish their requests.
-    pub(super) async fn stop(self) {
-        for (stop, task) in self.0.into_iter().rev() {
-            stop.cancel();
-            let _ = task.await;
+    pub(super) async fn stop(mut self) {
+        self.stop_after(0).await;
+    }
+
+    async fn stop_after(&mut self, kept: usize) {
+        while self.0.len() > kept {
+            if let Some((stop, task)) = self.0.pop() {
+                stop.cancel();
+                let _ = task.await;
+            }
         }
     }
 }

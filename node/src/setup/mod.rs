@@ -6,12 +6,22 @@ mod certificates;
 mod commands;
 mod configuration;
 mod document_folder;
+mod exchange;
 pub(crate) mod foreground;
+mod gateway_key;
+mod join;
+mod merge;
 mod network;
+mod newcomer;
 mod provision;
 mod questions;
+mod recovery_key;
 mod rejoin;
 mod relocation;
+mod renewal;
+mod restore;
+mod shared_files;
+mod stored;
 mod summary;
 mod systemd;
 pub(crate) mod token;
@@ -21,13 +31,10 @@ use std::net::TcpListener;
 
 use anyhow::{Context as _, bail, ensure};
 use portcullis_client::signal::shutdown_signal;
-use serde_json::json;
 
 use self::foreground::Children;
-use crate::cli::{GlobalOptions, SetupArgs, print_document};
-use crate::installation::{
-    DOCUMENTS_IDENTITY, GATEWAY_IDENTITY, Installation, NODE_IDENTITY, Settings, WORKER_IDENTITY,
-};
+use crate::cli::{GlobalOptions, SetupArgs};
+use crate::installation::{Installation, NODE_CONFIG, NODE_IDENTITY, Settings};
 use crate::output::print_stderr;
 
 pub(crate) async fn run(global: &GlobalOptions, args: &SetupArgs) -> anyhow::Result<()> {
@@ -45,16 +52,11 @@ pub(crate) async fn run(global: &GlobalOptions, args: &SetupArgs) -> anyhow::Res
         None if rustix::process::geteuid().is_root() => Installation::system(),
         None => bail!("installing services needs root; use sudo, or keep everything in one directory with --dir DIR"),
     };
-    let saved = installation.load_settings()?;
     if args.renew {
-        let settings = saved.context("there is nothing to renew; run `portcullis setup` first")?;
-        let renewed = certificates::renew(installation, &settings).await?;
-        let count = renewed.len();
-        return print_document(
-            global,
-            || json!({ "renewed": renewed }),
-            |_| format!("Certificates renewed: {count}"),
-        );
+        return Box::pin(renewal::run(global, installation)).await;
+    }
+    if let Some(address) = &args.invite {
+        return Box::pin(join::invite(global, installation, address, args.replace)).await;
     }
 
     let has_systemd = args.dir.is_none() && systemd::is_running();
@@ -62,7 +64,19 @@ pub(crate) async fn run(global: &GlobalOptions, args: &SetupArgs) -> anyhow::Res
     if has_systemd && args.foreground {
         systemd::check_stopped()?;
     }
+    let lock_existing = || installation.config_dir.exists().then(|| lock(installation)).transpose();
+    let early_locks = lock_existing()?;
+    let mut args = args.clone();
+    Box::pin(obtain_installation(installation, &mut args)).await?;
+    let (args, saved) = (&args, installation.load_settings()?);
+    ensure!(
+        !(saved.as_ref().is_some_and(|saved| saved.plain) && args.needs_full_member()),
+        "this machine has no CA, so it cannot apply these options; use another member, or add --recovery-key FILE"
+    );
     configuration::check_existing(installation, saved.as_ref(), args.rejoin.is_some())?;
+    if args.rejoin.is_none() {
+        exchange::ensure_member(installation)?;
+    }
     let mut settings = questions::resolve(args, installation, saved.as_ref())?;
     let previous_folder = saved.as_ref().and_then(|saved| saved.document_folder.as_deref());
     document_folder::check(installation, &settings, previous_folder)?;
@@ -71,21 +85,17 @@ pub(crate) async fn run(global: &GlobalOptions, args: &SetupArgs) -> anyhow::Res
         systemd::prepare(installation, &settings, args)?;
     }
     configuration::create_directories(installation, &settings, saved.as_ref())?;
-    if let Some(folder) = &settings.document_folder {
+    if let Some(folder) = settings.document_folder.as_ref().filter(|_| !settings.plain) {
         document_folder::create(installation, folder, previous_folder)?;
     }
-    let lock = File::open(&installation.config_dir)?;
-    ensure!(
-        lock.try_lock().is_ok(),
-        "setup is already running for {}; stop it first",
-        installation.config_dir.display()
-    );
+    let (_running, settings_lock) = early_locks.map_or_else(|| lock(installation), Ok)?;
 
     if use_systemd && previous_folder.is_some() && settings.document_folder.is_none() {
         systemd::disable_edi()?;
     }
     installation.save_settings(&settings)?;
-    certificates::install(installation, &settings, &args.allow)?;
+    certificates::install(installation, &settings, &args.allow, args.rejoin.is_some())?;
+    gateway_key::install(installation)?;
     if let Some(members) = &args.rejoin {
         Box::pin(rejoin::begin(installation, &mut settings, members)).await?;
     }
@@ -99,18 +109,66 @@ pub(crate) async fn run(global: &GlobalOptions, args: &SetupArgs) -> anyhow::Res
 
     print_stderr("Starting Portcullis...");
     if !use_systemd {
-        return Box::pin(run_in_foreground(global, args, installation, settings)).await;
+        return Box::pin(run_in_foreground(global, args, installation, settings, settings_lock)).await;
     }
     systemd::start_node()?;
     let provision_result = provision::run(installation, &mut settings).await;
     // Start the services of an existing installation even if it currently has no quorum.
-    if settings.provisioned {
+    if settings.provisioned && !settings.plain {
         systemd::start_clients(&settings)?;
     }
     provision_result.context("setup is incomplete; see `journalctl -u portcullis`, and run it again")?;
     Box::pin(rejoin::finish(installation, &mut settings)).await?;
     let link = provision::invite_administrator(installation, &mut settings).await?;
-    summary::print(global, args, installation, &settings, link.as_deref())
+    drop(settings_lock);
+    let (is_stored, _) = renewal::run_in_child(installation, &settings).await;
+    summary::print(global, args, installation, &settings, link.as_deref(), is_stored)
+}
+
+/// Returns a lock that excludes another setup, and one that keeps renewals from changing the settings.
+fn lock(installation: &Installation) -> anyhow::Result<(File, File)> {
+    let running = File::open(&installation.config_dir)?;
+    ensure!(
+        running.try_lock().is_ok(),
+        "setup is already running for {}; stop it first",
+        installation.config_dir.display()
+    );
+    Ok((running, installation.lock_settings()?))
+}
+
+/// Takes the installation from a backup or from the cluster, if the options or the machine call for that.
+async fn obtain_installation(installation: &Installation, args: &mut SetupArgs) -> anyhow::Result<()> {
+    if let Some(source) = args.restore.clone() {
+        return Box::pin(restore::restore(installation, args, &source))
+            .await
+            .context("--restore");
+    }
+    if let Some(token) = &args.join {
+        return Box::pin(join::join(installation, args, token)).await.context("--join");
+    }
+    let key = args.recovery_key.as_deref().map(recovery_key::read).transpose()?;
+    if configuration::has_foreign_node(installation) {
+        let config = installation.config_path(NODE_CONFIG);
+        return Box::pin(join::adopt(installation, key.as_ref()))
+            .await
+            .with_context(|| {
+                format!(
+                    "{} was not written by setup; edit it by hand, or move it away first. Setup can take it over only \
+                     in the running cluster of an installation",
+                    config.display()
+                )
+            });
+    }
+    if key.is_some() {
+        ensure!(
+            installation.load_settings()?.is_some(),
+            "--recovery-key: this machine is not set up yet; add --restore URL or --join FILE"
+        );
+        Box::pin(join::adopt(installation, key.as_ref()))
+            .await
+            .context("--recovery-key")?;
+    }
+    Ok(())
 }
 
 async fn run_in_foreground(
@@ -118,6 +176,7 @@ async fn run_in_foreground(
     args: &SetupArgs,
     installation: &Installation,
     mut settings: Settings,
+    settings_lock: File,
 ) -> anyhow::Result<()> {
     let stop = shutdown_signal();
     let mut children = Children::default();
@@ -129,20 +188,20 @@ async fn run_in_foreground(
             Err(error) if settings.provisioned => print_stderr(format!("The cluster could not be checked: {error:#}")),
             result => result.context("setup is incomplete; run it again")?,
         }
-        children.start(installation, &settings, GATEWAY_IDENTITY);
-        children.start(installation, &settings, WORKER_IDENTITY);
-        if settings.document_folder.is_some() {
-            children.start(installation, &settings, DOCUMENTS_IDENTITY);
-        }
+        children.start_clients(installation, &settings);
         if let Err(error) = Box::pin(rejoin::finish(installation, &mut settings)).await {
             print_stderr(format!("Warning: {error:#}"));
         }
-        match provision::invite_administrator(installation, &mut settings).await {
-            Ok(link) => summary::print(global, args, installation, &settings, link.as_deref())?,
+        let link = provision::invite_administrator(installation, &mut settings).await;
+        let updates = exchange::State::load(installation).updates;
+        drop(settings_lock);
+        let (is_stored, _) = renewal::run_in_child(installation, &settings).await;
+        match link {
+            Ok(link) => summary::print(global, args, installation, &settings, link.as_deref(), is_stored)?,
             Err(error) => print_stderr(format!("The administrator's account could not be set up: {error:#}")),
         }
         print_stderr("Running in the foreground. Ctrl-C stops Portcullis, and the same command starts it again.");
-        certificates::renew_forever(installation, &settings).await;
+        renewal::run_forever(installation, settings, &mut children, updates).await;
         anyhow::Ok(())
     };
     let result = tokio::select! {

@@ -21,6 +21,9 @@ const START_POLL_INTERVAL: Duration = Duration::from_millis(300);
 
 /// Waits for the node, creates what is missing, and saves the progress.
 pub(super) async fn run(installation: &Installation, settings: &mut Settings) -> anyhow::Result<()> {
+    if settings.plain {
+        return Ok(());
+    }
     let shell = RootShell(installation, settings);
     let deadline = Instant::now() + START_TIMEOUT;
     // Retry this first write until it succeeds, which shows that the node is up and has a quorum.
@@ -71,7 +74,7 @@ pub(super) async fn run(installation: &Installation, settings: &mut Settings) ->
 /// Returns the output of `status`, or `None` if no node responds.
 pub(super) async fn cluster_status(installation: &Installation, settings: &Settings) -> anyhow::Result<Option<Value>> {
     // Ignore the exit code: `status` fails while a node is down, but still lists the members.
-    let mut command = commands::command_as(installation, settings, ROOT_IDENTITY);
+    let mut command = commands::command_as(installation, settings, settings.root_identity());
     let output = Box::pin(command.args(["status", "--output=json"]).output()).await?;
     let status = serde_json::from_slice::<Value>(&output.stdout).ok();
     Ok(status.filter(|status| status["nodes"].is_array()))
@@ -107,7 +110,7 @@ async fn activate_policy(shell: &RootShell<'_>) -> anyhow::Result<()> {
         let selection = if shell.1.scans_listed { LISTED_ONLY } else { "" };
         shell
             .0
-            .write_config("x-ray-only.toml", &format!("{POLICY}{selection}"))?;
+            .write_config("x-ray-only.toml", format!("{POLICY}{selection}"))?;
         shell.run("policy activate ./x-ray-only.toml", &[REASON]).await?;
     } else if shell.1.scans_listed {
         crate::output::print_stderr("--scan: the cluster keeps its policy; check Policies, Containers to scan");
@@ -122,6 +125,7 @@ async fn register_scanner(shell: &RootShell<'_>) -> anyhow::Result<()> {
     let key = shell.run("scanner key --config", &[GATEWAY_CONFIG]).await?;
     let key = key["public_key"].as_str().context("the gateway has no key")?;
     chown_to_service_user(installation, &installation.gateway_state)?;
+    super::gateway_key::adopt(installation)?;
 
     let listed = shell.run("scanner ls", &[]).await?;
     let mut definitions = array_items(&listed["scanners"])
@@ -176,6 +180,9 @@ pub(super) async fn invite_administrator(
     installation: &Installation,
     settings: &mut Settings,
 ) -> anyhow::Result<Option<String>> {
+    if settings.plain {
+        return Ok(None);
+    }
     let (shell, admin) = (RootShell(installation, settings), settings.admin.as_str());
     let listed = shell.run("user ls", &[]).await?;
     let base_url = format!("--base-url=https://{}", settings.public_endpoint());

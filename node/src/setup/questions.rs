@@ -7,10 +7,11 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, anyhow, bail, ensure};
 use portcullis_config::NodeConfig;
 use portcullis_domain::ledger::Ledger;
+use portcullis_identity::recovery_key::RecoveryKey;
 use portcullis_wire::user::parse_user_name;
 use url::Url;
 
-use super::network;
+use super::{network, recovery_key};
 use crate::cli::SetupArgs;
 use crate::installation::{Installation, Settings};
 use crate::output::print_stderr;
@@ -21,6 +22,13 @@ const DEFAULT_PORT: u16 = 7401;
 struct Prompt(Option<Box<dyn BufRead>>);
 
 impl Prompt {
+    fn on_terminal() -> Self {
+        match std::io::stdin().is_terminal() && std::io::stderr().is_terminal() {
+            true => Self(Some(Box::new(std::io::stdin().lock()))),
+            false => Self(None),
+        }
+    }
+
     /// Parses the value of a flag if there is one, and otherwise asks until the answer is valid.
     fn ask<T>(
         &mut self,
@@ -65,10 +73,9 @@ pub(super) fn resolve(
     installation: &Installation,
     saved: Option<&Settings>,
 ) -> anyhow::Result<Settings> {
-    let mut prompt = Prompt(None);
-    if saved.is_none() && std::io::stdin().is_terminal() && std::io::stderr().is_terminal() {
+    let mut prompt = saved.map_or_else(Prompt::on_terminal, |_| Prompt(None));
+    if prompt.0.is_some() {
         print_stderr("Press Enter to accept a value in brackets.");
-        prompt.0 = Some(Box::new(std::io::stdin().lock()));
     }
     let (address, listen) = ask_address(&mut prompt, args, saved)?;
     let scanner_folder = prompt.ask(
@@ -154,6 +161,9 @@ pub(super) fn resolve(
         replaces: saved.and_then(|saved| saved.replaces),
         program: std::env::current_exe().context("finding this program")?,
         provisioned: saved.is_some_and(|saved| saved.provisioned),
+        joining: saved.is_some_and(|saved| saved.joining),
+        plain: saved.is_some_and(|saved| saved.plain),
+        recovery_key_shown: saved.is_some_and(|saved| saved.recovery_key_shown),
         address,
         listen,
         time_zone,
@@ -162,6 +172,17 @@ pub(super) fn resolve(
         scans_listed,
         backup_to,
         admin,
+    })
+}
+
+pub(super) fn ask_own_address(args: &SetupArgs) -> anyhow::Result<(String, SocketAddr)> {
+    ask_address(&mut Prompt::on_terminal(), args, None)
+}
+
+pub(super) fn ask_recovery_key() -> anyhow::Result<Option<RecoveryKey>> {
+    let question = "Recovery key; without it, browsers and systems will need a new CA";
+    Prompt::on_terminal().ask(("--recovery-key", None), question, "none", |text| {
+        (text != "none").then(|| recovery_key::parse(text)).transpose()
     })
 }
 

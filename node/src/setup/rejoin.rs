@@ -1,10 +1,12 @@
 //! Returns a machine that has lost its data to its cluster. Node ids are never reused, so it retires the old one, and
 //! then joins under a new one.
 
+use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, anyhow, ensure};
 use portcullis_domain::access::Name;
+use portcullis_identity::authority::Authority;
 
 use super::commands::RootShell;
 use super::{certificates, configuration, provision};
@@ -37,18 +39,15 @@ pub(super) async fn begin(
             settings.peers.join(", ")
         )
     })?;
-    let records = certificates::open_ca(installation)?.records()?;
-    let certified = records
-        .iter()
-        .filter_map(|record| Some(record.name.parse::<Name>().ok()?.node()?.0));
     let listed = provision::array_items(&status["nodes"])
         .iter()
         .filter_map(|node| node["id"].as_u64());
-    let new_id = certified.chain(listed).max().unwrap_or(1) + 1;
+    let new_id = unused_id(&certificates::open_ca(installation)?, listed)?;
     let old_id = settings
         .replaces
         .unwrap_or_else(|| configuration::node_id(installation).0);
-    Box::pin(retire(installation, settings, old_id)).await?;
+    let retired = Box::pin(retire(installation, settings, old_id, settings.listen)).await;
+    retired.context("--rejoin")?;
     settings.replaces = Some(old_id);
     installation.save_settings(settings)?;
     certificates::issue_for_new_node(installation, settings, new_id)?;
@@ -56,14 +55,27 @@ pub(super) async fn begin(
     Ok(())
 }
 
-/// Removes the member with the id `old_id`, and any other at this machine's address, which the new node needs.
-async fn retire(installation: &Installation, settings: &Settings, old_id: u64) -> anyhow::Result<()> {
-    let (shell, address) = (RootShell(installation, settings), settings.listen.to_string());
+/// Returns a node id above those of `members` and of every certificate.
+pub(super) fn unused_id(authority: &Authority, members: impl Iterator<Item = u64>) -> anyhow::Result<u64> {
+    let records = authority.records()?;
+    let certified = records
+        .iter()
+        .filter_map(|record| Some(record.name.parse::<Name>().ok()?.node()?.0));
+    Ok(certified.chain(members).max().unwrap_or(1).saturating_add(1))
+}
+
+/// Removes the member with the id `old_id`, and any other at `address`, which the new node needs.
+pub(super) async fn retire(
+    installation: &Installation,
+    settings: &Settings,
+    old_id: u64,
+    address: SocketAddr,
+) -> anyhow::Result<()> {
+    let (shell, address) = (RootShell(installation, settings), address.to_string());
     let deadline = Instant::now() + RETIRE_TIMEOUT;
     loop {
         let status = provision::cluster_status(installation, settings).await?;
-        let status =
-            status.context("--rejoin: the other nodes have stopped responding; start them, and run it again")?;
+        let status = status.context("the other nodes have stopped responding; start them, and run it again")?;
         let former = provision::array_items(&status["nodes"])
             .iter()
             .find(|node| node["leaving"] != true && (node["id"] == old_id || node["address"] == address.as_str()));
@@ -72,13 +84,13 @@ async fn retire(installation: &Installation, settings: &Settings, old_id: u64) -
         };
         let id = former["id"].to_string();
         let error = if former["up"] == true {
-            anyhow!("--rejoin: node {id} still runs; stop it first")
+            anyhow!("node {id} still runs; stop it first")
         } else {
             match shell.run("cluster remove", &[id.as_str()]).await {
                 Ok(_) => continue,
                 Err(error) => error.context(format!(
-                    "--rejoin: node {id} was not retired. If only it had some data, accept that loss with \
-                     `portcullis cluster remove {id} --force`, and rejoin again"
+                    "node {id} was not retired. If only it had some data, accept that loss with \
+                     `portcullis cluster remove {id} --force`, and run this again"
                 )),
             }
         };
@@ -89,9 +101,9 @@ async fn retire(installation: &Installation, settings: &Settings, old_id: u64) -
     }
 }
 
-/// Waits until a machine that rejoins is a voter. Until then, its configuration must name the other nodes.
+/// Waits until the node of a machine that joins or rejoins is a voter, or a standby.
 pub(super) async fn finish(installation: &Installation, settings: &mut Settings) -> anyhow::Result<()> {
-    if settings.replaces.is_none() {
+    if !settings.is_joining() {
         return Ok(());
     }
     let id = configuration::node_id(installation).0;
@@ -103,7 +115,7 @@ pub(super) async fn finish(installation: &Installation, settings: &mut Settings)
         );
         tokio::time::sleep(RETRY_INTERVAL).await;
     }
-    settings.replaces = None;
+    (settings.replaces, settings.joining) = (None, false);
     installation.save_settings(settings)
 }
 
@@ -112,6 +124,6 @@ async fn is_voter(installation: &Installation, settings: &Settings, id: u64) -> 
     Ok(status.is_some_and(|status| {
         provision::array_items(&status["nodes"])
             .iter()
-            .any(|node| node["id"] == id && node["voter"] == true)
+            .any(|node| node["id"] == id && (node["voter"] == true || !node["standby"].is_null()))
     }))
 }

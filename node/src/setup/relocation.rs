@@ -62,7 +62,7 @@ fn former_directory(installation: &Installation, dir: &Path) -> anyhow::Result<O
 }
 
 /// Resolves the symbolic links in the part of `path` that exists.
-fn resolve(path: &Path) -> PathBuf {
+pub(super) fn resolve(path: &Path) -> PathBuf {
     path.canonicalize()
         .unwrap_or_else(|_| match (path.parent(), path.file_name()) {
             (Some(parent), Some(name)) => resolve(parent).join(name),
@@ -75,7 +75,7 @@ fn text_at<'a>(table: &'a Table, section: &str, key: &str) -> Option<&'a str> {
 }
 
 /// Moves the paths and `file://` URLs under one of `prefixes` to `dir`.
-fn rebase(value: &mut Value, prefixes: &[PathBuf], dir: &Path) {
+pub(super) fn rebase(value: &mut Value, prefixes: &[PathBuf], dir: &Path) {
     match value {
         Value::Table(table) => table.iter_mut().for_each(|(_, value)| rebase(value, prefixes, dir)),
         Value::Array(values) => values.iter_mut().for_each(|value| rebase(value, prefixes, dir)),
@@ -85,7 +85,7 @@ fn rebase(value: &mut Value, prefixes: &[PathBuf], dir: &Path) {
             let Some(inner) = prefixes.iter().find_map(|prefix| path.strip_prefix(prefix).ok()) else {
                 return;
             };
-            let moved = dir.join(inner);
+            let moved = PathBuf::from_iter(dir.join(inner).components());
             *text = match url_path.and(Url::from_file_path(&moved).ok()) {
                 Some(url) => url.to_string(),
                 None => moved.display().to_string(),

@@ -3,32 +3,60 @@
 use serde_json::json;
 
 use super::certificates::open_ca;
+use super::configuration::node_id;
+use super::recovery_key;
 use crate::cli::{GlobalOptions, SetupArgs, print_document};
-use crate::installation::{Installation, NODE_CONFIG, ROOT_IDENTITY, Settings};
+use crate::installation::{Installation, NODE_CONFIG, Settings};
 
+/// The recovery key is included until that has succeeded once. `is_stored` is whether the cluster has the installation.
 pub(super) fn print(
     global: &GlobalOptions,
     args: &SetupArgs,
     installation: &Installation,
     settings: &Settings,
     link: Option<&str>,
+    is_stored: bool,
 ) -> anyhow::Result<()> {
-    let (console, authority) = (
+    let (console, node) = (
         format!("https://{}", settings.public_endpoint()),
-        open_ca(installation)?,
+        node_id(installation).0,
     );
     let (endpoint, identity) = (
         settings.command_endpoints().join(","),
-        installation.config_path(ROOT_IDENTITY.file),
+        installation.config_path(settings.root_identity().file),
     );
+    if settings.plain {
+        return print_document(
+            global,
+            || json!({ "console": console, "node": node, "endpoint": endpoint, "identity": identity }),
+            |_| {
+                format!(
+                    "Node {node} is running at {console}\nIt has no CA, gateways or worker. To add them: portcullis setup --recovery-key FILE"
+                )
+            },
+        );
+    }
+    let authority = open_ca(installation)?;
+    let key = recovery_key::load(installation)?.filter(|_| !settings.recovery_key_shown);
+    let key = key.map(|key| key.to_string());
     let user = settings.admin.trim_start_matches("person/");
     let mut paragraphs = vec![format!(
-        "Portcullis is running at {console}\nScans are read from {}.\nBackups go to {} about a minute after any change.\n\
-         They omit {}, which has the CA's key: keep a copy of it in a safe place.",
+        "Portcullis is running at {console}\nScans are read from {}.\nBackups go to {} about a minute after any change.",
         settings.scanner_folder.display(),
         settings.backup_to,
-        installation.config_dir.display()
     )];
+    if !is_stored {
+        paragraphs.push(format!(
+            "They do not hold the CA and the settings yet; `portcullis setup --renew` says why. Until then, keep a copy of {}.",
+            installation.config_dir.display()
+        ));
+    }
+    paragraphs.extend(key.iter().map(|key| {
+        format!(
+            "Write down this recovery key, and keep it away from the backups. It is shown only once:\n  {key}\n\
+         With it, a backup restores the whole office. Whoever has both can act under any name."
+        )
+    }));
     if let Some(folder) = &settings.document_folder {
         paragraphs.push(format!(
             "Put manifests, declarations and lists into {}. The results appear in its folder \"answers\".\n\
@@ -61,6 +89,9 @@ pub(super) fn print(
         || {
             json!({
                 "console": console,
+                "node": node,
+                "recovery_key": key,
+                "stored": is_stored,
                 "name": settings.admin,
                 "url": link,
                 "endpoint": endpoint,
@@ -73,5 +104,12 @@ pub(super) fn print(
             })
         },
         |_| paragraphs.join("\n\n"),
-    )
+    )?;
+    // Reloaded, because an exchange may have changed the settings.
+    let _lock = installation.lock_settings()?;
+    let Some(mut saved) = installation.load_settings()? else {
+        return Ok(());
+    };
+    saved.recovery_key_shown = true;
+    installation.save_settings(&saved)
 }

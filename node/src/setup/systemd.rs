@@ -7,10 +7,10 @@ use std::process::Command;
 
 use anyhow::{Context as _, ensure};
 
-use super::configuration::create_directory;
+use super::configuration::{MEMBER_VARIABLE, create_directory, node_id};
 use super::questions::backup_directory;
 use crate::cli::SetupArgs;
-use crate::installation::{INSTALLED_BINARY, Installation, Settings};
+use crate::installation::{ENVIRONMENT_FILE, INSTALLED_BINARY, Installation, Settings};
 
 const NODE: &str = "portcullis.service";
 const GATEWAY: &str = "portcullis-scanner.service";
@@ -63,7 +63,7 @@ pub(super) fn check_stopped() -> anyhow::Result<()> {
 
 /// Creates the service user, after checking that the services would run this binary with these settings.
 pub(super) fn prepare(installation: &Installation, settings: &Settings, args: &SetupArgs) -> anyhow::Result<()> {
-    let environment = installation.config_path("environment");
+    let environment = installation.config_path(ENVIRONMENT_FILE);
     let variables = std::fs::read_to_string(&environment).unwrap_or_default();
     ensure!(
         args.backup_to.is_none() || !variables.lines().any(|line| line.starts_with("BACKUP_TO=")),
@@ -103,6 +103,32 @@ pub(super) fn install(installation: &Installation, settings: &Settings) -> anyho
             write_atomically(&Path::new("/lib/systemd/system").join(name), unit.as_bytes(), 0o644)?;
         }
     }
+    write_overrides(installation, settings)?;
+    if settings.document_folder.is_some() {
+        systemctl(&["stop", EDI])?;
+    }
+    systemctl(&["stop", WORKER, GATEWAY, NODE])
+}
+
+/// Returns whether systemd runs this installation's services.
+pub(super) fn manages(installation: &Installation) -> bool {
+    installation.is_system() && is_running() && systemctl(&["is-enabled", WORKER]).is_ok()
+}
+
+/// Restarts the gateways and the worker with settings that another member has changed.
+pub(super) fn restart_clients(installation: &Installation, settings: &Settings) -> anyhow::Result<()> {
+    let had_documents = Path::new(&format!("/etc/systemd/system/{EDI}.d/10-setup.conf")).exists();
+    write_overrides(installation, settings)?;
+    if settings.document_folder.is_some() {
+        systemctl(&["enable", EDI])?;
+        systemctl(&["restart", "--no-block", EDI])?;
+    } else if had_documents {
+        disable_edi()?;
+    }
+    systemctl(&["try-restart", "--no-block", GATEWAY, WORKER])
+}
+
+fn write_overrides(installation: &Installation, settings: &Settings) -> anyhow::Result<()> {
     for (unit, service) in unit_overrides(installation, settings) {
         let content = format!(
             "# Written by `portcullis setup`. Add your own settings with `systemctl edit`.\n\
@@ -111,11 +137,7 @@ pub(super) fn install(installation: &Installation, settings: &Settings) -> anyho
         let path = format!("/etc/systemd/system/{unit}.d/10-setup.conf");
         write_atomically(Path::new(&path), content.as_bytes(), 0o644)?;
     }
-    systemctl(&["daemon-reload"])?;
-    if settings.document_folder.is_some() {
-        systemctl(&["stop", EDI])?;
-    }
-    systemctl(&["stop", WORKER, GATEWAY, NODE])
+    systemctl(&["daemon-reload"])
 }
 
 /// Starts the node without blocking, because its unit has no start timeout.
@@ -148,7 +170,8 @@ fn unit_overrides(installation: &Installation, settings: &Settings) -> Vec<(&'st
         false => "",
     };
     let store = quote(&format!("BACKUP_TO={}", settings.backup_to));
-    let mut worker = format!("Environment={store}\n");
+    let member = node_id(installation).0;
+    let mut worker = format!("Environment={store} {MEMBER_VARIABLE}={member}\n");
     if let Some(backups) = backup_directory(&settings.backup_to).filter(|path| *path != installation.default_backups) {
         worker += &format!("{}\n[Unit]\nAfter=remote-fs.target\n", write_access(&backups));
     }

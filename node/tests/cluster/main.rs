@@ -73,6 +73,7 @@ mod sharing;
 mod silent_device;
 mod standby;
 mod start_up;
+mod stored_installation;
 mod submit;
 mod tables;
 mod targeting;

@@ -168,6 +168,8 @@ impl Audience {
             | E::ScanWaiverChanged { .. }
             | E::WebhookChanged { .. }
             | E::WebhooksAdvanced { .. }
+            | E::InstallationStored { .. }
+            | E::CertificateRequested { .. }
             | E::MailConfigured { .. }
             | E::MailSent { .. }
             | E::JobChanged { .. }
@@ -487,6 +489,8 @@ mod tests {
             "recovery_confirmed",
             "air_measured",
             "job_changed",
+            "installation_stored",
+            "certificate_requested",
             "mail_configured",
             "mail_sent",
             "bill_cargo_recorded",

@@ -29,6 +29,8 @@ pub mod event;
 pub mod examination;
 pub mod heartbeat;
 pub mod inspection;
+#[doc(hidden)]
+pub mod installation;
 pub mod instruction;
 pub mod invalid;
 pub mod job;

@@ -88,6 +88,7 @@ fn classify(reason: RefusalReason) -> RefusalKind {
         R::UnknownJob => RefusalKind::NotFound("job"),
         R::JobConflict => RefusalKind::Precondition,
         R::UnknownScanner => RefusalKind::NotFound("scanner"),
+        R::InstallationChanged => RefusalKind::Precondition,
         R::DestinationNotAllowed => RefusalKind::Precondition,
         R::TooMany | R::QuotaSpent => RefusalKind::Limit,
         R::NotFounded

@@ -92,6 +92,7 @@ reasons! {
     55 UnknownWebhook "UNKNOWN_WEBHOOK" "There is no such webhook.",
     69 UnknownJob "UNKNOWN_JOB" "There is no such job, or it has no report.",
     70 JobConflict "JOB_CONFLICT" "A job of this kind is still open, or the job has ended or belongs to another worker.",
+    80 InstallationChanged "INSTALLATION_CHANGED" "The stored installation does not have the expected version.",
     56 DestinationNotAllowed "DESTINATION_NOT_ALLOWED" "The URL is not on the allow list for webhooks.",
     59 OtherAgency "OTHER_AGENCY" "The hold belongs to an agency that the caller does not work for.",
     60 UnknownScanner "UNKNOWN_SCANNER" "There is no such scanner.",

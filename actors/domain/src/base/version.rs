@@ -155,6 +155,7 @@ rules! {
     V7 ScansAreWaived "Two officers can waive the scans of a list of containers, or of a terminal for a period.",
     V7 ColumnsAreRemembered "The meaning that a clerk chooses for a list's header is remembered.",
     V7 UrgentAlarmsAreMailed "Urgent alarms are counted until they have been sent by e-mail.",
+    V7 InstallationIsStored "The cluster stores the installation and the nodes' certificate requests.",
     V7 OfficesHaveNames "The office has a name, which is printed on slips.",
     V7 RootResendsExits "After a restore, an undated exit that root enters is listed for the officers, like that of a person.",
     V7 HistoryIsCompressed "The documents of ended visits are compressed in memory and in snapshots.",

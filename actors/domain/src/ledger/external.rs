@@ -173,6 +173,11 @@ impl Ledger {
             ExternalBody::ImageReview(command) => self.decide_image_review(principal, command),
             ExternalBody::Scan(command) => self.decide_scan(principal, command),
             ExternalBody::Webhook { name, command } => self.decide_webhook(name, command),
+            ExternalBody::PutInstallation {
+                expected_version,
+                record,
+            } => self.put_installation(expected_version, record),
+            ExternalBody::RequestCertificate { node, public_key } => self.request_certificate(node, public_key),
             ExternalBody::ConfigureMail { settings, recipients } => {
                 Decision::event(Event::MailConfigured { settings, recipients })
             }

@@ -33,6 +33,7 @@ mod gate;
 mod house_bills;
 mod idempotency;
 mod image_review;
+mod installation;
 mod instruction_inputs;
 mod instructions;
 mod jobs;

@@ -234,6 +234,9 @@ impl Ledger {
         if self.is_rule_active(Rule::UrgentAlarmsAreMailed) {
             self.mail.put(out.part("other"));
         }
+        if self.is_rule_active(Rule::InstallationIsStored) {
+            self.installation.put(out.part("other"));
+        }
         if self.is_rule_active(Rule::OfficesHaveNames) {
             self.office_name.put(out.part("other"));
         }
@@ -324,6 +327,7 @@ impl Canonical for Ledger {
             jobs: Jobs::default(),
             webhooks: Webhooks::default(),
             mail: None,
+            installation: Default::default(),
             agency_holds: AgencyHolds::default(),
             history: History::default(),
             scans: Registry::default(),
@@ -464,6 +468,9 @@ impl Canonical for Ledger {
         }
         if ledger.is_rule_active(Rule::UrgentAlarmsAreMailed) {
             ledger.mail = Canonical::take(reader)?;
+        }
+        if ledger.is_rule_active(Rule::InstallationIsStored) {
+            ledger.installation = Canonical::take(reader)?;
         }
         if ledger.is_rule_active(Rule::OfficesHaveNames) {
             ledger.office_name = Canonical::take(reader)?;

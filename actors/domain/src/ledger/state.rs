@@ -117,6 +117,8 @@ pub struct Ledger {
     pub(super) jobs: Jobs,
     pub(super) webhooks: Webhooks,
     pub(super) mail: Option<crate::cluster::mail::Outbox>,
+    /// Empty before cluster version 7.
+    pub(super) installation: super::installation::Installation,
     /// Empty before cluster version 4.
     pub(super) agency_holds: AgencyHolds,
     /// Recently ended visits and retracted documents.

@@ -166,6 +166,20 @@ events! {
             /// The zone name; empty if unset.
             zone: String,
         },
+        /// The installation that `portcullis setup` shares between machines was replaced.
+        190 => InstallationStored as "installation_stored" about [] personal [record] {
+            /// Its new version, counted from 1.
+            version: u64,
+            /// The commitment to its content.
+            record: Digest,
+        },
+        /// A member asked for a certificate.
+        191 => CertificateRequested as "certificate_requested" about [] {
+            /// The member.
+            node: NodeId,
+            /// The key to certify, as a DER `SubjectPublicKeyInfo`.
+            public_key: Vec<u8>,
+        },
     }
 
     Lane {

@@ -936,6 +936,9 @@ fn external_body(index: usize) -> Option<(&'static str, ExternalBody)> {
         ExternalBody::Scan(_) => unreachable!("pinned in scans.rs"),
         ExternalBody::Rollout(_) => unreachable!("pinned in rollout.rs"),
         ExternalBody::Webhook { .. } => unreachable!("pinned in webhooks.rs"),
+        ExternalBody::PutInstallation { .. } | ExternalBody::RequestCertificate { .. } => {
+            unreachable!("pinned in installation.rs")
+        }
         ExternalBody::ConfigureMail { .. } => unreachable!("pinned in mail.rs"),
     };
     Some((name, body))

@@ -16,6 +16,7 @@ mod goods_decisions;
 mod goods_text;
 mod growth;
 mod history;
+mod installation;
 mod mail;
 mod office;
 mod properties;

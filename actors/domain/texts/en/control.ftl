@@ -127,6 +127,7 @@ inspection-unknown = there is no { $inspection }
 inspection-wrong-stage = { $inspection } is { $stage }; it must be { $expected }
 invitation-invalid = the invitation was used, was replaced or has expired; ask an administrator for a new one
 invitation-other-person = the invitation is for another person
+installation-changed = the installation has version { $stored }, not { $expected }; read it again and repeat the change
 invitation-secret-taken = an invitation has this secret; generate another one
 items-limit = at most { $max } are allowed
 job-claimed = a worker has already claimed the job

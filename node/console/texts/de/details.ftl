@@ -184,6 +184,7 @@ detail-mail-host-forbidden = Der Mailserver hat eine Link-Local-, Multicast- ode
 detail-mail-unreachable = Der Mailserver ist nicht erreichbar; prüfen Sie Name, Port und Firewall, und ob er läuft
 detail-mail-timeout = Der Mailserver hat nicht rechtzeitig geantwortet; prüfen Sie die Firewall, und ob die Verschlüsselung zum Port passt
 detail-mail-no-starttls = Der Mailserver bietet kein STARTTLS an, und unverschlüsselt wird nichts gesendet; wählen Sie einen Port mit Verschlüsselung
+detail-installation-changed = Die Installation hat Version { $stored }, nicht { $expected }; lesen Sie sie erneut, und wiederholen Sie die Änderung
 detail-mail-certificate-untrusted = Das Zertifikat des Mailservers stammt von keiner vertrauenswürdigen CA; geben Sie das Zertifikat der ausstellenden CA ein
 detail-mail-certificate-invalid = Das Zertifikat des Mailservers ist abgelaufen, ungeeignet oder gilt für einen anderen Namen; geben Sie den Namen aus dem Zertifikat ein, oder lassen Sie es ersetzen
 detail-mail-connection-failed = Die Verbindung zum Mailserver ist fehlgeschlagen; prüfen Sie, ob die Verschlüsselung zum Port passt

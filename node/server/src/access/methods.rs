@@ -5,6 +5,7 @@ use portcullis_domain::access::Role::{
     self, Administrator, Analyst, Auditor, Device, FoodSafety, ImageAnalyst, Monitor, Observer, Officer, Operator,
     Police, PrivacyOfficer, SeniorOfficer, System, Viewer,
 };
+use portcullis_domain::access::{Name, NameKind};
 use portcullis_domain::approval::RequestKey;
 use portcullis_domain::command::{
     ExternalBody, ImageReviewCommand, RecoveryCommand, RolloutCommand, ScanCommand, TargetingCommand, VisitCommand,
@@ -213,6 +214,10 @@ pub const METHODS: &[(&str, Callers)] = &[
     ),
     ("InspectionService/Watch", Callers::Roles(LOG_READERS)),
     ("InspectionService/WithdrawAnnouncement", Callers::Roles(GATE_ROLES)),
+    // No role opens these. `certificate_names` lists their callers.
+    ("InstallationService/GetInstallation", Callers::Roles(&[])),
+    ("InstallationService/PutInstallation", Callers::Roles(&[])),
+    ("InstallationService/RequestCertificate", Callers::Roles(&[])),
     (
         "JobService/CancelJob",
         Callers::Roles(&[Operator, Analyst, Administrator]),
@@ -483,6 +488,35 @@ const PUBLIC_SERVICES: [&str; 3] = [
     "/grpc.reflection.v1alpha.ServerReflection/",
 ];
 
+/// The name in root's certificate after `portcullis setup`.
+const ROOT: &str = "system/root";
+const ANY_NODE: &str = "node/N";
+
+/// Returns the certificate names that may call a method, if names decide instead of roles. `method` is a path or a row
+/// of [`METHODS`]. No login can prove these names, because a session always belongs to a person.
+#[doc(hidden)]
+pub fn certificate_names(method: &str) -> Option<&'static [&'static str]> {
+    match method.trim_start_matches("/portcullis.v1.") {
+        "InstallationService/GetInstallation" => Some(&[ROOT, ANY_NODE]),
+        "InstallationService/PutInstallation" => Some(&[ROOT]),
+        "InstallationService/RequestCertificate" => Some(&[ANY_NODE]),
+        _ => None,
+    }
+}
+
+/// Checks `name` against [`certificate_names`], and returns the reason for a refusal. Returns `None` if roles decide.
+pub(crate) fn check_certificate_name(method: &str, name: Option<&Name>) -> Option<Result<(), String>> {
+    let allowed = certificate_names(method)?;
+    let is_allowed = name.is_some_and(|name| match name.kind {
+        NameKind::Node => allowed.contains(&ANY_NODE),
+        _ => allowed.contains(&ROOT) && name.to_string() == ROOT,
+    });
+    Some(is_allowed.then_some(()).ok_or_else(|| {
+        let names = allowed.join(" or ");
+        format!("this call needs TLS and the certificate of {names}; no role allows it")
+    }))
+}
+
 /// Returns whether a method needs no authentication.
 pub fn is_public(path: &str) -> bool {
     PUBLIC_SERVICES.iter().any(|service| path.starts_with(service)) || allowed_callers(path) == Some(Callers::Anybody)
@@ -525,6 +559,9 @@ pub(super) fn reads_all_terminals(path: &str) -> bool {
 /// Returns whether a node identity may call a method. Nodes have an auditor's read access and forward cluster
 /// operations to the leader. They cannot grant roles, announce containers or adjudicate.
 pub fn is_allowed_for_nodes(path: &str) -> bool {
+    if let Some(names) = certificate_names(path) {
+        return names.contains(&ANY_NODE);
+    }
     match allowed_callers(path) {
         Some(Callers::Roles(roles)) => {
             // Emergency access for the machine's root user when no administrator or independent officer is left. Each
@@ -669,6 +706,8 @@ pub fn callers_for_command(body: &ExternalBody) -> Callers {
         ExternalBody::SetCopies { .. } => "ReadingService/SetReadingCopies",
         ExternalBody::RetireLogKey { .. } => "LogService/RotateLogKey",
         ExternalBody::ConfigureMail { .. } => "MailService/SetMail",
+        ExternalBody::PutInstallation { .. } => "InstallationService/PutInstallation",
+        ExternalBody::RequestCertificate { .. } => "InstallationService/RequestCertificate",
         ExternalBody::MarkDrill { .. } => "DrillService/MarkDrill",
         ExternalBody::Job(change) => match change {
             JobChange::Request(spec) if spec.kind() == JobKind::Training => "JobService/RequestTraining",

@@ -111,6 +111,24 @@ impl Caller {
         }
     }
 
+    /// Returns the name in the caller's certificate, if [`methods::certificate_names`] lists it for `method`. Unlike the
+    /// guard, this also refuses a connection without TLS.
+    pub(crate) fn require_certificate(&self, method: &str) -> Result<&Name, Status> {
+        let name = self.certificate_name();
+        match (name, methods::check_certificate_name(method, name)) {
+            (Some(name), Some(Ok(()))) => Ok(name),
+            (_, Some(Err(reason))) => Err(denied(&reason)),
+            _ => Err(denied("no certificate allows this call")),
+        }
+    }
+
+    fn certificate_name(&self) -> Option<&Name> {
+        match &self.proof {
+            Authentication::Proved(name) if self.session.is_none() => Some(name),
+            _ => None,
+        }
+    }
+
     /// Checks that the caller may attach as `device`. A device may attach only as itself; for other callers, the guard
     /// has already checked the role.
     ///
@@ -303,6 +321,9 @@ impl Access {
     }
 
     fn authorize_method(&self, name: &Name, path: &str) -> Result<(), Status> {
+        if let Some(checked) = methods::check_certificate_name(path, Some(name)) {
+            return checked.map_err(|reason| denied(&reason));
+        }
         if name.kind == NameKind::Node {
             let message =
                 "a node certificate cannot be used for this call: present the certificate of a person or system";
@@ -422,7 +443,10 @@ impl Access {
                 .with_ledger(|ledger| self.check_roles(ledger, name, callers).is_ok()),
             _ => callers == Callers::Anybody,
         };
-        let allowed = methods::METHODS.iter().filter(|(_, callers)| is_allowed(*callers));
+        let allowed = methods::METHODS.iter().filter(|(method, callers)| {
+            let checked = methods::check_certificate_name(method, caller.certificate_name());
+            checked.map_or_else(|| is_allowed(*callers), |checked| checked.is_ok())
+        });
         allowed.map(|(method, _)| (*method).to_owned()).collect()
     }
 
@@ -579,6 +603,30 @@ mod tests {
         let long = format!("person/{}", "a".repeat(57));
         assert_eq!(marked(&long), format!("claimed/{}", &long[..56]));
         assert_eq!(marked("claimed/person/ana"), "claimed/person/ana");
+    }
+
+    #[test]
+    fn the_installation_is_closed_to_sessions_and_to_connections_without_tls() {
+        let root = || Authentication::Proved("system/root".parse().unwrap());
+        for (proof, session, is_allowed) in [
+            (root(), None, true),
+            (root(), Some(Digest([1; 32])), false),
+            (Authentication::Proved("person/root".parse().unwrap()), None, false),
+            (Authentication::Claimed, None, false),
+            (Authentication::Nobody, None, false),
+        ] {
+            let caller = Caller {
+                proof,
+                session,
+                passed_on: false,
+            };
+            for method in [
+                "InstallationService/GetInstallation",
+                "InstallationService/PutInstallation",
+            ] {
+                assert_eq!(caller.require_certificate(method).is_ok(), is_allowed, "{caller:?}");
+            }
+        }
     }
 
     #[test]

@@ -170,6 +170,21 @@ fn open_store(data_dir: &Path) -> anyhow::Result<Option<Store>> {
         .with_context(|| format!("opening {}", directory.display()))
 }
 
+/// Returns the installation's content from a restored data directory that no node has opened. Returns `None` if the
+/// cluster had stored none, or the backup lacks its record; the running node then reports it as lost.
+///
+/// # Errors
+/// Fails if the snapshot or the personal data store cannot be read.
+#[doc(hidden)]
+pub fn read_installation(data_dir: &Path) -> anyhow::Result<Option<Vec<u8>>> {
+    let record = open_history(data_dir)?.ledger().installation_record();
+    let (Some(id), Some(mut store)) = (record, open_store(data_dir)?) else {
+        return Ok(None);
+    };
+    let context = || format!("reading the installation in {}", data_dir.display());
+    Ok(store.get(id).with_context(context)?.found().map(Record::into_content))
+}
+
 /// Verifies the store of a running or stopped node, and passes every readable record and tombstone to `visit`. Returns
 /// the count of missing records and descriptions of any corruption. Call this after opening `reader`. A record stays in
 /// the store until it is erased, so a later scan sees the records that `reader`'s log refers to.

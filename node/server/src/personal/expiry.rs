@@ -63,6 +63,7 @@ fn records_in_use(ledger: &Ledger) -> BTreeSet<Digest> {
         .chain(ledger.agency_holds().map(|record| record.stop.note))
         .chain(ledger.webhooks().secrets())
         .chain(ledger.mail_outbox().map(|outbox| outbox.settings))
+        .chain(ledger.installation_record())
         .chain(ledger.credential_records())
         .chain(ledger.bill_cargo_records())
         // The secrets of watch lists that are shared with other agencies.

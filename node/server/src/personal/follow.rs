@@ -316,6 +316,7 @@ pub(crate) fn store_changes_for(event: &Event) -> Vec<Change> {
             Some(record) => vec![owned_record(*record, "mail".to_owned(), None)],
             None => vec![Change::Ended("mail".to_owned())],
         },
+        Event::InstallationStored { record, .. } => vec![owned_record(*record, "installation".to_owned(), None)],
         Event::DrawKeySet { secret, .. } => vec![owned_record(*secret, "draw".to_owned(), None)],
         Event::PersonalDataErased { records, .. } => records.iter().map(|(_, id)| Change::Erased(*id)).collect(),
         _ => Vec::new(),
@@ -448,6 +449,15 @@ mod tests {
         };
         assert!(matches!(&reported(Some(no))[..], [Change::Visit { .. }, link] if *link == Change::Linked(no, id)));
         assert!(matches!(reported(None)[..], [Change::Standing { id: record, .. }] if record == id));
+    }
+
+    #[test]
+    fn every_version_of_the_installation_has_the_same_owner() {
+        for (version, record) in [(1, Digest([1; 32])), (2, Digest([2; 32]))] {
+            let changes = store_changes_for(&Event::InstallationStored { version, record });
+            let (id, owner, until) = (record, "installation".to_owned(), None);
+            assert_eq!(changes, [Change::Standing { id, owner, until }]);
+        }
     }
 
     #[test]

@@ -16,6 +16,7 @@ pub(super) fn request_limit(service: &str, configured: usize) -> usize {
         | "PolicyService" | "RecoveryService" | "RolloutService" => configured,
         "DocumentService" | "TerminalService" => portcullis_wire::document::BYTES_MAX + (1 << 20),
         "ExaminationService" => portcullis_wire::photo::PHOTO_BYTES_MAX + (1 << 20),
+        "InstallationService" => portcullis_wire::installation::CONTENT_BYTES_MAX + (1 << 20),
         "JobService" => portcullis_wire::job::REPORT_BYTES_MAX + (1 << 20),
         "ScanService" | "UploadService" => portcullis_wire::scan::REQUEST_BYTES_MAX,
         "WatchlistService" => portcullis_personal::CONTENT_MAX,

@@ -24,6 +24,7 @@ use portcullis_proto::v1::document_service_server::DocumentServiceServer;
 use portcullis_proto::v1::drill_service_server::DrillServiceServer;
 use portcullis_proto::v1::examination_service_server::ExaminationServiceServer;
 use portcullis_proto::v1::inspection_service_server::InspectionServiceServer;
+use portcullis_proto::v1::installation_service_server::InstallationServiceServer;
 use portcullis_proto::v1::job_service_server::JobServiceServer;
 use portcullis_proto::v1::lane_service_server::LaneServiceServer;
 use portcullis_proto::v1::log_service_server::LogServiceServer;
@@ -158,6 +159,7 @@ pub(super) fn serve(
         .add_service(public_service!(UploadServiceServer))
         .add_service(public_service!(CaseworkServiceServer))
         .add_service(public_service!(WebhookServiceServer))
+        .add_service(public_service!(InstallationServiceServer))
         .add_service(public_service!(MailServiceServer))
         .add_service(public_service!(PracticeServiceServer))
         .add_service(public_service!(PrivacyServiceServer))
@@ -254,7 +256,7 @@ const LOCAL_SERVICES: [&str; 7] = [
     VisitServiceServer::<GrpcServices>::NAME,
 ];
 /// Services that depend on a quorum. The empty name is the node's overall status.
-const QUORUM_SERVICES: [&str; 28] = [
+const QUORUM_SERVICES: [&str; 29] = [
     "",
     AccessServiceServer::<GrpcServices>::NAME,
     AlarmServiceServer::<GrpcServices>::NAME,
@@ -282,6 +284,7 @@ const QUORUM_SERVICES: [&str; 28] = [
     UploadServiceServer::<GrpcServices>::NAME,
     WatchlistServiceServer::<GrpcServices>::NAME,
     WebhookServiceServer::<GrpcServices>::NAME,
+    InstallationServiceServer::<GrpcServices>::NAME,
     MailServiceServer::<GrpcServices>::NAME,
 ];
 

@@ -115,6 +115,16 @@ impl AccessService for GrpcServices {
                 invalid(InvalidField::new("method", detail))
             })?,
         };
+        if let Some(checked) = methods::check_certificate_name(&query.method, name.as_ref()) {
+            return Ok(Response::new(pb::ExplainAccessResponse {
+                name: name.as_ref().map(ToString::to_string).unwrap_or_default(),
+                allowed: checked.is_ok(),
+                reason: checked
+                    .err()
+                    .unwrap_or_else(|| "allowed by the name in the certificate".to_owned()),
+                roles: Vec::new(),
+            }));
+        }
         let is_allowed_for_nodes = methods::is_allowed_for_nodes(&format!("/portcullis.v1.{}", query.method));
         let response = self.core.consensus.with_ledger(|ledger| {
             explain(

@@ -20,6 +20,7 @@ mod drills;
 mod examinations;
 mod holds;
 mod inspections;
+mod installation;
 mod jobs;
 mod lane_routing;
 mod lanes;

@@ -98,6 +98,7 @@ pub(super) fn create_credentials(
                 first: index == 0,
                 standby: false,
                 shared_config: None,
+                recovery_key: None,
             }
             .encode(),
         };

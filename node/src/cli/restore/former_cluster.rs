@@ -43,7 +43,7 @@ pub(super) async fn ensure_stopped(ledger: &Ledger, configured: Vec<String>) -> 
         addresses.join(", ")
     );
     Err(Failure::new(Exit::Precondition, message)
-        .with_hint("to return this machine to that cluster: `portcullis setup --rejoin`, or a token from `portcullis pki invite`")
+        .with_hint("to return this machine to that cluster: `portcullis setup --rejoin`, or a token from `setup --invite` or `pki invite`")
         .with_hint("to go back to the backup, stop those nodes first")
         .with_hint("for a test copy that no gateway or client will use, add --rehearsal"))
 }

@@ -293,6 +293,10 @@ fn describe_critical_event(event: &Event) -> Option<String> {
         Event::PolicyActivated { policy } => format!("policy {policy} activated"),
         Event::PolicyAdopted { reason, .. } => format!("policy activated: {reason}"),
         Event::RoleRevoked { grant, .. } => format!("role {} of {} revoked", grant.role, grant.name),
+        // The installation lists the revoked certificates.
+        Event::InstallationStored { version, .. } => {
+            format!("settings or certificates of the installation changed (version {version})")
+        }
         Event::MailConfigured { .. } => "e-mail settings changed".to_owned(),
         Event::WebhookChanged { name, change } => match change {
             WebhookChange::Added { .. } => format!("webhook {name} added"),

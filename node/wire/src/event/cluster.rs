@@ -2,10 +2,12 @@
 
 use portcullis_domain::event::{Event, events_outside};
 use portcullis_domain::id::InspectionNo;
+use portcullis_proto::v1::InstallationStored;
 use portcullis_proto::v1::event::{self as pb_event, Details};
 
 use crate::announcement::encode_digest;
 use crate::audience::Audience;
+use crate::installation::encode_request;
 use crate::policy::encode_policy_for;
 use crate::vocabulary::encode_actor_key;
 
@@ -90,6 +92,12 @@ pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Detail
             node: node.0,
             zone: zone.clone(),
         }),
+        Event::InstallationStored { version, .. } => {
+            Details::InstallationStored(InstallationStored { version: *version })
+        }
+        Event::CertificateRequested { node, public_key } => {
+            Details::CertificateRequested(encode_request(*node, public_key))
+        }
         events_outside!(Cluster) => return None,
     })
 }

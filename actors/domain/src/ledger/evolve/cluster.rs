@@ -121,6 +121,7 @@ impl Ledger {
             Event::NodeUndrained { node } => self.roster.entry(node).or_default().drained = false,
             Event::NodeRemoved { node } => {
                 self.roster.entry(node).or_default().removed = true;
+                self.installation.requests.remove(&node);
                 for key in [
                     AlarmKey::Node(node),
                     AlarmKey::Clock(node),
@@ -146,6 +147,7 @@ impl Ledger {
                 self.roster.clear();
                 self.zones.clear();
                 self.standbys.clear();
+                self.installation.requests.clear();
                 self.alarms.remove_node_alarms();
                 if self.is_rule_active(Rule::AccountsAreLocal) {
                     self.invalidate_logins_after_restore();
@@ -158,6 +160,12 @@ impl Ledger {
                 self.scans.record_restore();
             }
             Event::NodeZoneSet { node, zone } => drop(self.zones.insert(node, zone)),
+            Event::InstallationStored { version, record } => {
+                (self.installation.version, self.installation.record) = (version, Some(record));
+            }
+            Event::CertificateRequested { node, public_key } => {
+                self.installation.requests.insert(node, public_key);
+            }
             events_outside!(Cluster) => {}
         }
     }

@@ -425,6 +425,14 @@ fn external_command(event: &Event) -> Option<ExternalBody> {
             offset_ms: Some(timing.offset_ms),
             window_ms: Some(timing.window_ms),
         }),
+        Event::InstallationStored { version, record } => ExternalBody::PutInstallation {
+            expected_version: version.saturating_sub(1),
+            record: *record,
+        },
+        Event::CertificateRequested { node, public_key } => ExternalBody::RequestCertificate {
+            node: *node,
+            public_key: public_key.clone(),
+        },
         Event::LaneDefined { spec } => ExternalBody::DefineLane(spec.clone()),
         Event::PolicyAdded { policy } => ExternalBody::AddPolicy(Arc::clone(policy)),
         Event::PolicyActivated { policy } => ExternalBody::ActivatePolicy { policy: *policy },

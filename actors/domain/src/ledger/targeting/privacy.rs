@@ -36,6 +36,7 @@ impl Ledger {
             let is_sharing_secret = self.shares().any(|(_, share)| share.terms.secret == *record);
             if is_sharing_secret
                 || self.mail_outbox().is_some_and(|outbox| outbox.settings == *record)
+                || self.installation_record() == Some(*record)
                 || sampling_secret == Some(*record)
                 || self.watch_lists().any(|watch_list| watch_list.list.record == *record)
             {

@@ -92,7 +92,7 @@ impl CommandBody {
                 body: E::User(command), ..
             }) if command.needs_version_7() => Version::V7,
             Self::External(ExternalCommand {
-                body: E::ConfigureMail { .. },
+                body: E::ConfigureMail { .. } | E::PutInstallation { .. } | E::RequestCertificate { .. },
                 ..
             })
             | Self::Cluster(C::RecordMailSent { .. }) => Version::V7,

@@ -379,6 +379,20 @@ pub enum ExternalBody {
         /// The id of each address in the settings.
         recipients: Vec<u64>,
     },
+    /// Replaces the installation that `portcullis setup` shares between machines.
+    PutInstallation {
+        /// The version to replace; 0 for the first.
+        expected_version: u64,
+        /// The commitment to the content.
+        record: Digest,
+    },
+    /// Asks for a certificate for a member.
+    RequestCertificate {
+        /// The member.
+        node: NodeId,
+        /// The key to certify, as a DER `SubjectPublicKeyInfo`.
+        public_key: Vec<u8>,
+    },
 }
 
 canonical!(enum ExternalBody {
@@ -400,6 +414,7 @@ canonical!(enum ExternalBody {
     61 => User(command),
     47 => Webhook { name, command },
     75 => ConfigureMail { settings, recipients },
+    80 => PutInstallation { expected_version, record }, 81 => RequestCertificate { node, public_key },
     62 => Job(change),
     49 => RetireLogKey { lost, reason },
     58 => AddStandby { wanted, above, incarnation, address },

@@ -1,0 +1,314 @@
+//! Exchanges this machine's part of the installation with the copy in the cluster (`docs/adr/installation.md`).
+
+use std::collections::BTreeSet;
+use std::fs::File;
+use std::path::Path;
+use std::time::Duration;
+
+use anyhow::{Context as _, anyhow, bail, ensure};
+use portcullis_client::identity::{Credentials, connect_as, set_credentials};
+use portcullis_domain::access::{Name, NameKind};
+use portcullis_identity::authority::{Authority, replace_secret};
+use portcullis_identity::recovery_key::RecoveryKey;
+use portcullis_identity::{Identity, IdentityFiles};
+use portcullis_proto::v1;
+use serde::{Deserialize, Serialize};
+use tokio::net::TcpStream;
+use tokio::time::timeout;
+
+use super::certificates::{self, LIFETIME};
+use super::configuration::node_id;
+use super::merge::{Baseline, baseline, merge};
+use super::stored::{CA_CERTIFICATE, CA_KEY, Files, Renewal, Stored};
+use super::{gateway_key, shared_files};
+use crate::client::Cluster;
+use crate::installation::{ENVIRONMENT_FILE, GATEWAY_KEY, Installation, NODE_IDENTITY, ROOT_IDENTITY, Settings};
+use crate::output::print_stderr;
+
+const STATE_FILE: &str = ".exchange.json";
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
+const CALL_TIMEOUT: Duration = Duration::from_secs(15);
+/// Attempts to store a change while other members store theirs.
+const ATTEMPTS: usize = 5;
+
+/// The result of this machine's last exchange.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(super) struct State {
+    generation: u64,
+    baseline: Baseline,
+    revoked_nodes: BTreeSet<u64>,
+    /// The id of this machine's node, if the cluster has removed or revoked it.
+    excluded: Option<u64>,
+    /// Increases whenever an exchange changes this machine's files.
+    pub(super) updates: u64,
+}
+
+impl State {
+    /// Without a state, all of this machine's files count as changed.
+    pub(super) fn load(installation: &Installation) -> Self {
+        let content = std::fs::read(installation.config_path(STATE_FILE)).unwrap_or_default();
+        serde_json::from_slice(&content).unwrap_or_default()
+    }
+
+    fn save(&self, installation: &Installation) -> anyhow::Result<()> {
+        let (path, text) = (installation.config_path(STATE_FILE), serde_json::to_string(self)?);
+        if std::fs::read_to_string(&path).ok().as_ref() != Some(&text) {
+            replace_secret(&path, &text)?;
+        }
+        Ok(())
+    }
+
+    /// Records that this machine has just received `stored`. Files that it had before count as its own changes.
+    pub(super) fn start(installation: &Installation, stored: &Stored) -> anyhow::Result<()> {
+        let (mut files, _) = shared_files::collect(installation)?;
+        files.retain(|name, _| stored.files.contains_key(name));
+        let state = Self {
+            generation: stored.generation,
+            baseline: baseline(&files),
+            revoked_nodes: stored.revoked_nodes.clone(),
+            ..Self::default()
+        };
+        state.save(installation)
+    }
+}
+
+/// Fails if the last exchange showed that this machine's node was removed or revoked.
+pub(super) fn ensure_member(installation: &Installation) -> anyhow::Result<()> {
+    let id = node_id(installation).0;
+    ensure!(
+        State::load(installation).excluded != Some(id),
+        "node {id} was removed or revoked, so it gets no certificate; delete its data directory, and join again with a \
+         token from `portcullis setup --invite`"
+    );
+    Ok(())
+}
+
+/// Returns a client, if some node accepts connections. A process has one identity, so only the first `identity` counts.
+pub(super) async fn connect(identity: &Path, endpoints: &[String]) -> anyhow::Result<Cluster> {
+    let probes = endpoints
+        .iter()
+        .map(|endpoint| timeout(CONNECT_TIMEOUT, TcpStream::connect(endpoint.as_str())));
+    let probes = futures::future::join_all(probes).await;
+    let open = endpoints
+        .iter()
+        .zip(probes)
+        .filter(|(_, probe)| matches!(probe, Ok(Ok(_))));
+    let open = Vec::from_iter(open.map(|(endpoint, _)| endpoint.clone()));
+    ensure!(!open.is_empty(), "no node responds at {}", endpoints.join(", "));
+    set_credentials(Credentials::read(identity)?);
+    Cluster::new(&open, CALL_TIMEOUT).map_err(|failure| anyhow!("{failure}"))
+}
+
+pub(super) async fn fetch(cluster: &Cluster) -> anyhow::Result<v1::GetInstallationResponse> {
+    let response = Box::pin(cluster.call_if_supported(&v1::GetInstallationRequest {})).await;
+    Ok(response.map_err(|failure| anyhow!("{failure}"))?.unwrap_or_default())
+}
+
+/// Fetches with the node's certificate. That is how a machine learns that another member has revoked root's.
+async fn fetch_as_node(
+    installation: &Installation,
+    settings: &Settings,
+) -> anyhow::Result<v1::GetInstallationResponse> {
+    let files = IdentityFiles::from_bundle(installation.config_path(NODE_IDENTITY.file));
+    let endpoint = tonic::transport::Endpoint::from_shared(format!("http://{}", settings.listen))?;
+    let channel = Box::pin(connect_as(&endpoint, Identity::read(files, Vec::new())?)).await?;
+    Ok(Box::pin(portcullis_client::call::call(
+        &channel,
+        &v1::GetInstallationRequest {},
+        CALL_TIMEOUT,
+    ))
+    .await?)
+}
+
+pub(super) fn request_context(principal: &str) -> Option<v1::RequestContext> {
+    Some(v1::RequestContext {
+        source: "setup".to_owned(),
+        request_id: format!("{:032x}", rand::random::<u128>()),
+        principal: principal.to_owned(),
+    })
+}
+
+pub(super) fn node_name(id: u64) -> anyhow::Result<Name> {
+    Name::new(NameKind::Node, &id.to_string()).map_err(|error| anyhow!("{error}"))
+}
+
+/// Returns the addresses of the voting members other than node `own_id`.
+pub(super) fn peers(remote: &v1::GetInstallationResponse, own_id: u64) -> Vec<String> {
+    let is_peer = |member: &&v1::InstallationMember| !member.removed && !member.standby && member.id != own_id;
+    let peers = remote.members.iter().filter(is_peer);
+    peers.map(|member| member.address.clone()).collect()
+}
+
+/// Stores a full member's changes in the cluster, and applies those of the other members.
+pub(super) async fn exchange(
+    installation: &Installation,
+    settings: &Settings,
+    key: &RecoveryKey,
+) -> anyhow::Result<v1::GetInstallationResponse> {
+    for _ in 0..ATTEMPTS {
+        let cluster = connect(&installation.config_path(ROOT_IDENTITY.file), &settings.endpoints()).await?;
+        let (remote, is_root_accepted) = match fetch(&cluster).await {
+            Ok(remote) => (remote, true),
+            Err(error) => (fetch_as_node(installation, settings).await.map_err(|_| error)?, false),
+        };
+        ensure!(
+            remote.writable,
+            "that needs cluster version 7; once all nodes are upgraded, run `portcullis upgrade finish`"
+        );
+        let mut state = State::load(installation);
+        let current = read_remote(installation, &remote, key)?;
+        let mut next = merge_certificates(installation, &remote, &current, &mut state)?;
+        if !is_root_accepted {
+            certificates::issue_due(installation, settings, &[ROOT_IDENTITY])?;
+            continue;
+        }
+        let (own, references) = shared_files::collect(installation)?;
+        next.references.extend(references);
+        if current.generation < state.generation || current.files.is_empty() {
+            // The cluster has lost changes in a restore, and this machine still has them.
+            state.baseline.clear();
+        }
+        // A mistake in the settings must not hold up revocations and renewals.
+        let validity = match baseline(&own) == state.baseline {
+            true => Ok(()),
+            false => shared_files::validate(installation),
+        };
+        if validity.is_ok() {
+            next.files = merge(&state.baseline, &own, next.files)?;
+            // A member that has lost one of these gets it back, instead of taking it from all others.
+            for name in [CA_CERTIFICATE, CA_KEY, GATEWAY_KEY] {
+                if let Some(content) = current.files.get(name) {
+                    next.files.entry(name.to_owned()).or_insert_with(|| content.clone());
+                }
+            }
+        }
+        if next != current && !next.files.is_empty() {
+            next.generation = next.generation.max(state.generation) + 1;
+            let request = v1::PutInstallationRequest {
+                context: request_context(ROOT_IDENTITY.name),
+                expected_version: remote.version,
+                content: next.encode(key)?.into(),
+            };
+            match Box::pin(cluster.call(&request)).await {
+                Err(failure) if failure.reason.as_deref() == Some("INSTALLATION_CHANGED") => continue,
+                result => drop(result.map_err(|failure| anyhow!("{failure}"))?),
+            }
+        }
+        validity.context("this machine's settings are invalid; correct them")?;
+        receive(installation, &own, &next, state)?;
+        return Ok(remote);
+    }
+    bail!("the cluster has not accepted the change; the next attempt is in a minute")
+}
+
+/// Returns the cluster's copy, or an empty one if this machine's is to replace it.
+fn read_remote(
+    installation: &Installation,
+    remote: &v1::GetInstallationResponse,
+    key: &RecoveryKey,
+) -> anyhow::Result<Stored> {
+    if remote.version == 0 || remote.lost {
+        return Ok(Stored::default());
+    }
+    if let Some(stored) = Stored::decode(&remote.content, key)? {
+        return Ok(stored);
+    }
+    ensure!(
+        peers(remote, node_id(installation).0).is_empty(),
+        "the other members have another recovery key; give it with `portcullis setup --recovery-key FILE`"
+    );
+    // This machine was restored without the former key. If it kept the CA, it also keeps that CA's revocations.
+    let (former, authority) = (
+        Stored::decode_public(&remote.content)?,
+        certificates::open_ca(installation)?,
+    );
+    let mut stored = Stored::default();
+    if former.files.get(CA_CERTIFICATE).map(Vec::as_slice) == Some(authority.certificate().as_bytes()) {
+        (stored.lists.issued, stored.lists.revoked) = (former.lists.issued, former.lists.revoked);
+    }
+    Ok(stored)
+}
+
+/// Merges the CA's lists and answers the nodes' requests. Returns `current` with the results. Fails if this machine is no
+/// longer a member.
+fn merge_certificates(
+    installation: &Installation,
+    remote: &v1::GetInstallationResponse,
+    current: &Stored,
+    state: &mut State,
+) -> anyhow::Result<Stored> {
+    let (authority, own_id) = (certificates::open_ca(installation)?, node_id(installation).0);
+    let _lock: File = installation.lock_ca()?;
+    // Decided before the merge, which may bring a certificate that a revoked member has issued to itself since.
+    for member in &remote.members {
+        // The only member revokes its own certificate to change its key.
+        let may_continue = member.id == own_id && peers(remote, own_id).is_empty();
+        if !may_continue && unrevoked_certificates(&authority, member.id)? == Some(0) {
+            state.revoked_nodes.insert(member.id);
+        }
+    }
+    state.revoked_nodes.extend(&current.revoked_nodes);
+    authority.merge(&current.lists)?;
+    for id in &state.revoked_nodes {
+        if unrevoked_certificates(&authority, *id)?.is_some_and(|count| count > 0) {
+            authority.revoke(&node_name(*id)?)?;
+        }
+    }
+    let mut next = current.clone();
+    next.renewals
+        .retain(|node, _| remote.requests.iter().any(|request| request.node == *node));
+    for request in &remote.requests {
+        let public_key = hex::encode(&request.public_key);
+        let is_answered = |renewal: &Renewal| renewal.public_key == public_key;
+        if state.revoked_nodes.contains(&request.node) || next.renewals.get(&request.node).is_some_and(is_answered) {
+            continue;
+        }
+        match authority.renew_for_key(&node_name(request.node)?, &request.public_key, LIFETIME) {
+            Ok(chain) => drop(next.renewals.insert(request.node, Renewal { public_key, chain })),
+            Err(error) => print_stderr(format!("Node {} gets no certificate: {error}", request.node)),
+        }
+    }
+    next.lists = authority.lists()?;
+    next.revoked_nodes.clone_from(&state.revoked_nodes);
+    let is_removed = remote
+        .members
+        .iter()
+        .any(|member| member.id == own_id && member.removed);
+    state.excluded = (is_removed || state.revoked_nodes.contains(&own_id)).then_some(own_id);
+    state.save(installation)?;
+    // A member that has just revoked itself still tells the others.
+    if is_removed || current.revoked_nodes.contains(&own_id) {
+        ensure_member(installation)?;
+    }
+    Ok(next)
+}
+
+/// Returns `None` if the CA has issued nothing to the node.
+fn unrevoked_certificates(authority: &Authority, node: u64) -> anyhow::Result<Option<usize>> {
+    let (mut records, name) = (authority.records()?, format!("node/{node}"));
+    records.retain(|record| record.name == name);
+    Ok((!records.is_empty()).then(|| records.iter().filter(|record| !record.revoked).count()))
+}
+
+/// Writes the files of `stored` that differ from this machine's `own`, and saves the new baseline.
+pub(super) fn receive(
+    installation: &Installation,
+    own: &Files,
+    stored: &Stored,
+    mut state: State,
+) -> anyhow::Result<()> {
+    let mut changed = stored.files.clone();
+    changed.retain(|name, content| own.get(name) != Some(&*content));
+    shared_files::apply(installation, &changed, &stored.references)?;
+    if state.baseline.contains_key(ENVIRONMENT_FILE) && !stored.files.contains_key(ENVIRONMENT_FILE) {
+        let _ = std::fs::remove_file(installation.config_path(ENVIRONMENT_FILE));
+    }
+    if changed.contains_key(GATEWAY_KEY) {
+        gateway_key::install(installation)?;
+    }
+    // Parts that this machine has left out must not count as its changes next time.
+    let (files, _) = shared_files::collect(installation)?;
+    state.updates += u64::from(files != *own);
+    (state.generation, state.baseline) = (stored.generation, baseline(&files));
+    state.save(installation)
+}

@@ -1,0 +1,198 @@
+//! Adds a machine to an installation: `setup --invite` on a member, and `setup --join` on the new machine.
+
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context as _, ensure};
+use portcullis_identity::authority::{CRL_FILE, write_secret};
+use portcullis_identity::recovery_key::RecoveryKey;
+use portcullis_proto::v1;
+use serde_json::json;
+use toml::Value;
+
+use super::certificates::{self, LIFETIME};
+use super::configuration::{self, node_id};
+use super::exchange::{self, node_name};
+use super::stored::Stored;
+use super::{network, newcomer, recovery_key, rejoin};
+use crate::cli::{GlobalOptions, SetupArgs, print_document};
+use crate::installation::{Installation, NODE_CONFIG, NODE_IDENTITY, Settings};
+use crate::invitation::{Invitation, parse_listen_address};
+use crate::output::print_stderr;
+
+/// Writes the token of a new full member, after retiring the member that it replaces.
+pub(super) async fn invite(
+    global: &GlobalOptions,
+    installation: &Installation,
+    address: &str,
+    replace: Option<u64>,
+) -> anyhow::Result<()> {
+    let listen = parse_listen_address(address).context("--invite")?;
+    let host = network::parse_host(&listen.ip().to_string()).context("--invite")?;
+    let settings = installation.load_settings()?.filter(|settings| settings.provisioned);
+    let (settings, key) = settings.zip(recovery_key::load(installation)?).context(
+        "--invite: this machine has no recovery key; use a member that has, or run `portcullis setup` here first",
+    )?;
+    let _only_exchange = installation.lock_renewal()?;
+    let exchange = async || {
+        let exchanged = Box::pin(exchange::exchange(installation, &settings, &key)).await;
+        exchanged.context("--invite: the installation could not be stored in the cluster")
+    };
+    let remote = exchange().await?;
+    let authority = certificates::open_ca(installation)?;
+    ensure!(
+        authority.permits(&host),
+        "--invite: the CA's name constraints exclude {host}; first run `portcullis setup --allow {host}`"
+    );
+    ensure!(
+        listen.ip().is_loopback() == settings.listen.ip().is_loopback(),
+        "--invite: {listen} and {} cannot reach each other; first change this machine's with --address",
+        settings.listen
+    );
+    let replaced = find_replaced(&remote, listen, replace)?;
+    if let Some(id) = replaced {
+        let retired = Box::pin(rejoin::retire(installation, &settings, id, listen)).await;
+        retired.context("--invite")?;
+        let _lock = installation.lock_ca()?;
+        // A member from another CA has no record here.
+        let _ = authority.revoke(&node_name(id)?);
+    }
+    let node = rejoin::unused_id(&authority, remote.members.iter().map(|member| member.id))?;
+    let certificate = authority.issue(&node_name(node)?, &[host], LIFETIME)?.pem;
+    let remote = exchange().await?;
+    let invitation = Invitation {
+        node,
+        listen,
+        join: exchange::peers(&remote, node),
+        certificate,
+        revoked: authority.lists()?.crl,
+        zone: None,
+        administrator: None,
+        first: false,
+        standby: false,
+        shared_config: None,
+        recovery_key: Some(key.to_string()),
+    };
+    let file = PathBuf::from(format!("node-{node}.token"));
+    write_secret(&file, &invitation.encode())?;
+    print_document(
+        global,
+        || json!({ "node": node, "file": file, "replaces": replaced }),
+        |_| {
+            let retired = replaced.map_or_else(String::new, |id| format!("Node {id} is removed and revoked.\n"));
+            format!(
+                "{retired}Mount the shared folders on {}, copy {1} there, and run: portcullis setup --join {1}\n\
+                 Then delete both copies, because the token contains the recovery key.",
+                listen.ip(),
+                file.display()
+            )
+        },
+    )
+}
+
+/// Returns the member that `--replace` names, or else the one that has the new machine's address.
+fn find_replaced(
+    remote: &v1::GetInstallationResponse,
+    listen: SocketAddr,
+    replace: Option<u64>,
+) -> anyhow::Result<Option<u64>> {
+    let mut members = remote.members.iter();
+    let at_address = members.find(|member| !member.removed && member.address == listen.to_string());
+    let Some(id) = replace else {
+        return Ok(at_address.map(|member| member.id));
+    };
+    ensure!(
+        remote.members.iter().any(|member| member.id == id),
+        "--replace: the cluster has no node {id}; see `portcullis status`"
+    );
+    ensure!(
+        at_address.is_none_or(|member| member.id == id),
+        "--invite: another member has the address {listen}; see `portcullis status`"
+    );
+    Ok(Some(id))
+}
+
+/// Fetches the installation with a token's certificate, and writes it to this machine.
+pub(super) async fn join(installation: &Installation, args: &SetupArgs, token: &Path) -> anyhow::Result<()> {
+    let invitation = Invitation::read(token)?;
+    ensure!(
+        !invitation.first,
+        "this token starts a new cluster; use `portcullis node setup`"
+    );
+    let is_repeated = installation.load_settings()?.is_some() && node_id(installation).0 == invitation.node;
+    if is_repeated && configuration::has_data(installation)? {
+        return Ok(());
+    }
+    newcomer::check_unused(installation)?;
+    let listen = invitation.listen;
+    ensure!(
+        network::is_local(listen.ip()),
+        "the token is for {}, which is not an address of this machine; create another with the right one",
+        listen.ip()
+    );
+    let key = match (&args.recovery_key, &invitation.recovery_key) {
+        (Some(file), _) => Some(recovery_key::read(file)?),
+        (None, text) => text.as_deref().map(recovery_key::parse).transpose()?,
+    };
+    let scratch = tempfile::tempdir()?;
+    let identity = scratch.path().join(NODE_IDENTITY.file);
+    write_secret(&identity, &invitation.certificate)?;
+    let (remote, stored) = Box::pin(fetch(&identity, &invitation.join, key.as_ref())).await?;
+    ensure!(
+        remote.members.iter().all(|member| member.id != invitation.node),
+        "node {} has already joined, and a token works once; create another",
+        invitation.node
+    );
+
+    newcomer::receive(installation, &stored, key.as_ref())?;
+    installation.write_config(NODE_IDENTITY.file, &invitation.certificate)?;
+    installation.write_config(CRL_FILE, &stored.lists.crl)?;
+    let keys = vec![
+        ("node.zone", invitation.zone.map(Value::from)),
+        ("cluster.standby", invitation.standby.then_some(Value::from(true))),
+    ];
+    configuration::update_config(installation, NODE_CONFIG, keys)?;
+    let settings = Settings {
+        peers: exchange::peers(&remote, invitation.node),
+        joining: true,
+        ..newcomer::settings(installation, &stored, listen, key.is_some())?
+    };
+    newcomer::finish(installation, &stored, &settings)?;
+    print_stderr(format!("Joining as node {}.", invitation.node));
+    Ok(())
+}
+
+/// Makes a running node a member of its cluster's installation: a full one with `key`, and otherwise a plain one.
+pub(super) async fn adopt(installation: &Installation, key: Option<&RecoveryKey>) -> anyhow::Result<()> {
+    let saved = installation.load_settings()?;
+    let config = configuration::load_node_config(installation)?;
+    let endpoints = match &saved {
+        Some(saved) => saved.endpoints(),
+        None => std::iter::once(config.node.listen.to_string())
+            .chain(config.cluster.join.iter().map(ToString::to_string))
+            .collect(),
+    };
+    let identity = installation.config_path(NODE_IDENTITY.file);
+    let (remote, stored) = Box::pin(fetch(&identity, &endpoints, key)).await?;
+    newcomer::receive(installation, &stored, key)?;
+    let mut settings = newcomer::settings(installation, &stored, config.node.listen, key.is_some())?;
+    settings.peers = exchange::peers(&remote, node_id(installation).0);
+    if let Some(saved) = saved {
+        (settings.address, settings.certificate) = (saved.address, saved.certificate);
+    }
+    newcomer::finish(installation, &stored, &settings)
+}
+
+async fn fetch(
+    identity: &Path,
+    endpoints: &[String],
+    key: Option<&RecoveryKey>,
+) -> anyhow::Result<(v1::GetInstallationResponse, Stored)> {
+    let remote = exchange::fetch(&exchange::connect(identity, endpoints).await?).await?;
+    ensure!(
+        !remote.content.is_empty(),
+        "the cluster stores no installation; run `portcullis setup` on its first machine, or use `portcullis node setup`"
+    );
+    let stored = newcomer::decode(&remote.content, key)?;
+    Ok((remote, stored))
+}

@@ -1,0 +1,96 @@
+//! Writes a stored installation to a machine that joins it or is restored from it.
+
+use std::net::SocketAddr;
+
+use anyhow::{Context as _, ensure};
+use portcullis_identity::recovery_key::RecoveryKey;
+use toml::Value;
+
+use super::configuration::{self, create_directory, read_config};
+use super::exchange::State;
+use super::stored::{CA_KEY, Stored};
+use super::{certificates, recovery_key, shared_files};
+use crate::installation::{ENVIRONMENT_FILE, Installation, NODE_CONFIG, SETTINGS_FILE, Settings};
+
+/// Fails if the machine has a node's data, or a node that setup did not configure.
+pub(super) fn check_unused(installation: &Installation) -> anyhow::Result<()> {
+    ensure!(
+        !configuration::has_data(installation)?,
+        "{} already holds a node's data; run setup without this option, or stop the services and move the data away",
+        configuration::data_directory(installation)?.display()
+    );
+    let config = read_config(installation, NODE_CONFIG)?;
+    ensure!(
+        installation.load_settings()?.is_some() || config.get("node").and_then(|node| node.get("data_dir")).is_none(),
+        "{} was not written by setup; move it away first",
+        installation.config_path(NODE_CONFIG).display()
+    );
+    Ok(())
+}
+
+/// Reads a stored installation: all of it with `key`, and otherwise its public part.
+pub(super) fn decode(content: &[u8], key: Option<&RecoveryKey>) -> anyhow::Result<Stored> {
+    match key {
+        Some(key) => Stored::decode(content, key)?.context("the recovery key belongs to another installation"),
+        None => Stored::decode_public(content),
+    }
+}
+
+/// Writes all files except the settings, whose presence marks the machine as set up.
+pub(super) fn receive(installation: &Installation, stored: &Stored, key: Option<&RecoveryKey>) -> anyhow::Result<()> {
+    let own_ca = std::fs::read(installation.config_path(CA_KEY)).ok();
+    ensure!(
+        own_ca.is_none() || own_ca.as_ref() == stored.files.get(CA_KEY),
+        "{} holds a CA that would be replaced; move that directory away first",
+        installation.config_dir.display()
+    );
+    let mut files = stored.files.clone();
+    files.remove(SETTINGS_FILE);
+    files.retain(|name, _| key.is_some() || !name.starts_with("pki/"));
+    // Credentials that were needed to reach the backup may be newer than those in it.
+    files.retain(|name, _| name != ENVIRONMENT_FILE || !installation.config_path(name).exists());
+    create_directory(&installation.config_dir, 0o755)?;
+    shared_files::apply(installation, &files, &stored.references)?;
+    if let Some(key) = key {
+        certificates::open_ca(installation)?.merge(&stored.lists)?;
+        recovery_key::save(installation, key)?;
+    }
+    Ok(())
+}
+
+/// Returns the installation's settings for a machine that listens on `listen`.
+pub(super) fn settings(
+    installation: &Installation,
+    stored: &Stored,
+    listen: SocketAddr,
+    has_key: bool,
+) -> anyhow::Result<Settings> {
+    let shared = stored.files.get(SETTINGS_FILE);
+    let shared = shared.context("the stored installation has no settings")?;
+    let mut table = shared_files::local_table(installation, SETTINGS_FILE, shared, &stored.references)?;
+    let program = std::env::current_exe().context("finding this program")?;
+    let own = [
+        ("address", Value::from(listen.ip().to_string())),
+        ("listen", Value::from(listen.to_string())),
+        ("pending_roles", Value::Array(Vec::new())),
+        ("peers", Value::Array(Vec::new())),
+        ("program", Value::from(program.display().to_string())),
+        ("provisioned", Value::from(true)),
+    ];
+    table.extend(own.map(|(key, value)| (key.to_owned(), value)));
+    Ok(Settings {
+        replaces: None,
+        joining: false,
+        plain: !has_key,
+        recovery_key_shown: has_key,
+        ..table
+            .try_into()
+            .context("the stored installation's settings are invalid")?
+    })
+}
+
+/// Saves the settings. Later changes on this machine, including those of this run's options, go to all members.
+pub(super) fn finish(installation: &Installation, stored: &Stored, settings: &Settings) -> anyhow::Result<()> {
+    installation.save_settings(settings)?;
+    State::start(installation, stored)
+}

@@ -1,0 +1,145 @@
+//! `setup --restore`: rebuilds an office from its backup.
+
+use std::ffi::OsString;
+use std::path::Path;
+use std::process::Stdio;
+
+use anyhow::{Context as _, ensure};
+use portcullis_identity::recovery_key::RecoveryKey;
+use portcullis_server::backup::{MANIFEST, read_installation};
+use url::Url;
+
+use super::certificates::{self, HOLDERS};
+use super::configuration::{self, create_directory};
+use super::stored::Stored;
+use super::{newcomer, questions, recovery_key};
+use crate::cli::SetupArgs;
+use crate::installation::{Installation, NODE_CONFIG, Settings};
+use crate::output::print_stderr;
+
+const NEW_CA_NOTICE: &str = "Without the recovery key, this office has a new CA and a new recovery key. Accounts, \
+    decisions and images are kept.\nEvery browser must import the new CA, and every system, device and person needs a \
+    new certificate.\nAdd secret files and credentials again, and register further scanners with the gateway's new key.";
+
+/// Restores the data, and the installation that it holds. The rest of setup then starts it like any other.
+pub(super) async fn restore(installation: &Installation, args: &mut SetupArgs, source: &str) -> anyhow::Result<()> {
+    newcomer::check_unused(installation)?;
+    let key = args.recovery_key.as_deref().map(recovery_key::read).transpose()?;
+    if let Some(saved) = installation.load_settings()? {
+        return Box::pin(restore_data(installation, args, source, &saved, key.as_ref())).await;
+    }
+    let (address, listen) = questions::ask_own_address(args)?;
+    (args.address, args.listen) = (Some(address.clone()), Some(listen.ip()));
+
+    // The data stays out of place until the recovery key has been checked against it.
+    let parent = installation.data_dir.parent().unwrap_or(&installation.data_dir);
+    create_directory(parent, 0o755)?;
+    let staging = tempfile::Builder::new().prefix("restore-").tempdir_in(parent)?;
+    let data = staging.path().join("data");
+    let target = [
+        "--data-dir".into(),
+        data.clone().into(),
+        format!("--address={listen}").into(),
+    ];
+    let report = Box::pin(run_restore(args, source, &target)).await?;
+    let content = read_installation(&data)?;
+    let key = match (key, &content) {
+        (None, Some(_)) => questions::ask_recovery_key()?,
+        (key, _) => key,
+    };
+    let stored = decode(content.as_deref(), key.as_ref())?;
+    if let Some(stored) = &stored {
+        newcomer::receive(installation, stored, key.as_ref())?;
+    }
+    if key.is_none() && stored.is_some() {
+        certificates::create_ca(installation, &[address.clone(), listen.ip().to_string()])?;
+    }
+    std::fs::rename(&data, &installation.data_dir).with_context(|| {
+        format!(
+            "creating {}; mount a data disk one level above it",
+            installation.data_dir.display()
+        )
+    })?;
+    if let Some(stored) = &stored {
+        let mut settings = Settings {
+            address,
+            plain: false,
+            ..newcomer::settings(installation, stored, listen, key.is_some())?
+        };
+        newcomer::finish(installation, stored, &settings)?;
+        if args.rehearsal {
+            detach(installation, &mut settings)?;
+        }
+    }
+    print_stderr(report);
+    if key.is_none() {
+        print_stderr(NEW_CA_NOTICE);
+    }
+    Ok(())
+}
+
+fn decode(content: Option<&[u8]>, key: Option<&RecoveryKey>) -> anyhow::Result<Option<Stored>> {
+    ensure!(
+        content.is_some() || key.is_none(),
+        "the backup holds no installation, so the recovery key is of no use; choose a later backup, or omit the key"
+    );
+    content.map(|content| newcomer::decode(content, key)).transpose()
+}
+
+/// Restores a machine that has kept its configuration directory, under its former node id.
+async fn restore_data(
+    installation: &Installation,
+    args: &SetupArgs,
+    source: &str,
+    saved: &Settings,
+    key: Option<&RecoveryKey>,
+) -> anyhow::Result<()> {
+    let own_key = recovery_key::load(installation)?.map(|key| key.to_string());
+    ensure!(
+        !saved.plain && !args.rehearsal && key.is_none_or(|key| Some(key.to_string()) == own_key),
+        "this machine is already set up; move {} away first, or choose another --dir",
+        installation.config_dir.display()
+    );
+    certificates::issue_due(installation, saved, &HOLDERS)?;
+    if let Some(parent) = configuration::data_directory(installation)?.parent() {
+        create_directory(parent, 0o755)?;
+    }
+    let target = ["--config".into(), installation.config_path(NODE_CONFIG).into()];
+    print_stderr(Box::pin(run_restore(args, source, &target)).await?);
+    Ok(())
+}
+
+/// Runs `cluster restore`, which prints its progress and errors itself. Returns its report.
+async fn run_restore(args: &SetupArgs, source: &str, target: &[OsString]) -> anyhow::Result<String> {
+    // The worker writes a store into the backup directory, which people name by its path.
+    let is_store = !source.contains("://") && !Path::new(source).join(MANIFEST).exists();
+    let url = std::path::absolute(source).ok().filter(|_| is_store);
+    let url = url.and_then(|path| Url::from_file_path(path).ok());
+    let mut command = tokio::process::Command::new(std::env::current_exe()?);
+    command
+        .args(["cluster", "restore", "--for-setup", "--output=table", "--from"])
+        .arg(url.as_ref().map_or(source, Url::as_str))
+        .args(target)
+        .args(args.backup.iter().map(|id| format!("--backup={id}")))
+        .args(args.rehearsal.then_some("--rehearsal"))
+        .env_remove("PORTCULLIS_IDENTITY")
+        .stdin(Stdio::null())
+        .stdout(Stdio::piped())
+        .kill_on_drop(true);
+    let output = Box::pin(command.spawn()?.wait_with_output()).await?;
+    ensure!(output.status.success(), "nothing was restored");
+    Ok(String::from_utf8_lossy(&output.stdout).trim_end().to_owned())
+}
+
+/// Keeps a test copy away from everything that the original writes to.
+fn detach(installation: &Installation, settings: &mut Settings) -> anyhow::Result<()> {
+    let backups = Url::from_file_path(&installation.default_backups).ok();
+    settings.backup_to = backups.context("--dir: expected an absolute path")?.to_string();
+    settings.document_folder = None;
+    installation.save_settings(settings)?;
+    print_stderr(format!(
+        "The test copy reads no documents and has no archive. Its backups go to {}.",
+        settings.backup_to
+    ));
+    configuration::update_config(installation, NODE_CONFIG, vec![("archive", None)])
+}
