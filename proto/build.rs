@@ -16,14 +16,16 @@ const PACKAGE: &str = "portcullis.v1";
 const INTERNAL_PACKAGE: &str = "portcullis.internal.v1";
 
 /// Methods that were added to a service after its release.
-const ADDED_METHODS: [&str; 15] = [
+const ADDED_METHODS: [&str; 17] = [
     "add_standing_permit",
     "cancel_standing_permit",
     "cancel_vessel_call",
+    "claim_lease",
     "confirm_delivery",
     "confirm_scan_waiver",
     "demote_node",
     "end_scan_waiver",
+    "list_leases",
     "list_scan_waivers",
     "list_standing_permits",
     "move_vessel_call",

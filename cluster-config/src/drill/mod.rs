@@ -153,20 +153,27 @@ pub enum FaultTarget {
     Node(u64),
 }
 
+impl FaultTarget {
+    /// The member that runs the scanner gateway. No node has the id 0, and the released enum cannot get a new variant.
+    #[doc(hidden)]
+    pub const GATEWAY_HOST: Self = Self::Node(0);
+}
+
 impl TryFrom<String> for FaultTarget {
     type Error = String;
 
     fn try_from(text: String) -> Result<Self, String> {
-        let number = text.strip_prefix("node-").and_then(|number| number.parse().ok());
+        let number = text.strip_prefix("node-").and_then(|number| number.parse::<u64>().ok());
         match (text.as_str(), number) {
             ("leader", _) => Ok(Self::Leader),
             ("follower", _) => Ok(Self::Follower),
             ("lane-host", _) => Ok(Self::LaneHost),
+            ("gateway-host", _) => Ok(Self::GATEWAY_HOST),
             ("every-node", _) => Ok(Self::EveryNode),
             ("each-node", _) => Ok(Self::EachNode),
-            (_, Some(number)) => Ok(Self::Node(number)),
+            (_, Some(number @ 1..)) => Ok(Self::Node(number)),
             _ => Err(format!(
-                "{text:?} is not leader, follower, lane-host, every-node, each-node, or a node such as node-2"
+                "{text:?} is not leader, follower, lane-host, gateway-host, every-node, each-node, or a node such as node-2"
             )),
         }
     }
@@ -271,6 +278,7 @@ pub const SHIPPED_DRILLS: &[&str] = shipped![
     "leader-lost-in-a-scan",
     "leader-lost-in-a-ruling",
     "gateway-faults",
+    "gateway-machine-lost",
     "detector-silent",
     "detector-forging",
     "detector-replaying",

@@ -297,6 +297,9 @@ fn parse_fault(fault: &FaultShape) -> Result<PlannedFault, (&'static str, String
         let reason = "equally skewed clocks would give the log wrong timestamps; choose one node";
         return Err(("on", reason.to_owned()));
     }
+    if fault.on == FaultTarget::GATEWAY_HOST && fault.does != FaultKeyword::CutOff {
+        return Err(("does", "must be cut-off, because the target is gateway-host".to_owned()));
+    }
     if fault.does == FaultKeyword::LoseStore && fault.on == FaultTarget::EveryNode {
         let reason = "deleting all stores at once would lose the personal data; choose each-node or one node";
         return Err(("on", reason.to_owned()));
@@ -377,6 +380,10 @@ mod tests {
             (
                 "does = \"clock-off\"\non = \"node-2\"\nlasts_s = 1\nby_ms = -2147483648",
                 "faults[0].by_ms",
+            ),
+            (
+                "does = \"end\"\non = \"gateway-host\"",
+                "faults[0].does: must be cut-off",
             ),
             ("does = \"end\"\non = \"leader\"\nduring = \"scan\"", "lanes: "),
             (

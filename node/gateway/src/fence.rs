@@ -283,6 +283,11 @@ impl Fence {
         }
     }
 
+    /// Like [`current_site`](Self::current_site), for a caller that needs a client of its own.
+    pub(crate) fn current_cluster(&self) -> Result<Cluster, Failure> {
+        Ok(self.current_site()?.cluster.with_timeout(self.timeout))
+    }
+
     /// Returns whether the current cluster was restored, and officers have not yet confirmed its recovery.
     pub(crate) fn is_frozen(&self) -> bool {
         self.binding.borrow().current.frozen

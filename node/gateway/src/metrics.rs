@@ -11,11 +11,15 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpListener;
 use tokio::time::{sleep, timeout};
 
+use crate::lease::Lease;
+
 /// The environment variable with the default listen address. The systemd units can set a fixed address, because they
 /// run only one gateway of each kind on a machine.
 const DEFAULT_ADDRESS_ENV: &str = "DEFAULT_METRICS_ADDRESS";
 /// Scrapes are served sequentially, so a stalled client must not block the rest.
 const SCRAPE_TIMEOUT: Duration = Duration::from_secs(2);
+const WAITING_METRIC: &str = "# HELP portcullis_gateway_waiting 1 while the gateway waits for the lease.\n\
+    # TYPE portcullis_gateway_waiting gauge\nportcullis_gateway_waiting 1\n";
 
 /// Formats a label set with a single label.
 pub(crate) fn label(name: &str, value: &str) -> String {
@@ -58,8 +62,9 @@ async fn listen_or_warn(address: &str) -> Option<TcpListener> {
     listener.ok()
 }
 
-/// Responds to every request with the metrics. Never returns.
-pub(crate) async fn serve(listener: Option<TcpListener>, render: impl Fn() -> String) {
+/// Responds to every request with the metrics. Never returns. A gateway that waits for the lease reports only that, so
+/// that it does not look stalled.
+pub(crate) async fn serve(listener: Option<TcpListener>, lease: &Lease, render: impl Fn() -> String) {
     let Some(listener) = listener else {
         return pending().await;
     };
@@ -71,7 +76,10 @@ pub(crate) async fn serve(listener: Option<TcpListener>, render: impl Fn() -> St
         let respond = async {
             let (mut head, mut request) = (Vec::new(), (&mut stream).take(16 << 10));
             while !head.ends_with(b"\r\n\r\n") && request.read_buf(&mut head).await? > 0 {}
-            let body = render();
+            let body = match lease.is_active() {
+                true => render(),
+                false => WAITING_METRIC.to_owned(),
+            };
             let headers = "Content-Type: text/plain; version=0.0.4\r\nConnection: close";
             let response = format!(
                 "HTTP/1.1 200 OK\r\n{headers}\r\nContent-Length: {}\r\n\r\n{body}",

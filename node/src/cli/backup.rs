@@ -51,6 +51,9 @@ pub struct BackupArgs {
     /// Set by the worker, which raises its own alarm if the backup fails.
     #[arg(long, hide = true)]
     job: bool,
+    /// Set by a worker if another member may have begun the store, so that an empty directory is not taken for it.
+    #[arg(long, hide = true)]
+    continue_store: bool,
     /// Number of days for which a store keeps the last backup of each day, in addition to the twelve newest [default:
     /// 14].
     #[arg(long, value_name = "DAYS")]
@@ -175,6 +178,11 @@ pub(super) fn store_url(location: &Path) -> Option<&str> {
     location.to_str().filter(|text| text.contains("://"))
 }
 
+/// Returns whether a backup to `url` would continue an existing store. A bucket is assumed to be reachable.
+pub(super) fn reaches_store(url: &str, data_dir: &Path) -> bool {
+    Mount::for_destination(Path::new(url)).is_none_or(|mount| mount.shows_store(data_dir))
+}
+
 /// Sets the umask so that only the owner can access files that this process creates.
 pub(super) fn set_private_umask() {
     rustix::process::umask(rustix::fs::Mode::from_raw_mode(0o077));
@@ -296,7 +304,7 @@ async fn write_backup(
     if let Some(mount) = mount {
         mount.ensure_mounted(
             data_dir,
-            store.as_ref().is_some_and(|store| store.was_used_by(data_dir)),
+            args.continue_store || store.as_ref().is_some_and(|store| store.was_used_by(data_dir)),
         )?;
     }
     let off_site = args.off_site.unwrap_or(store.as_ref().is_some_and(Store::is_remote));

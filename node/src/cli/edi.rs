@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use clap::Subcommand;
 use portcullis_domain::id::ClusterId;
 use portcullis_gateway::edi as gateway;
+use portcullis_gateway::lease::FailoverArgs;
 use portcullis_proto::v1;
 use serde_json::json;
 
@@ -22,8 +23,11 @@ pub enum EdiCommand {
         #[arg(long, value_name = "FILE")]
         partners: PathBuf,
         /// Process the directories once and exit, for example from cron.
-        #[arg(long)]
+        #[arg(long, conflicts_with = "member")]
         once: bool,
+        /// Failover options.
+        #[command(flatten)]
+        failover: FailoverArgs,
     },
     /// Bind a stopped gateway to a cluster that it rejects, such as production after it reached a test restore.
     #[command(after_help = "\
@@ -51,11 +55,19 @@ Example:
 
 pub(super) async fn run(global: &GlobalOptions, output: &mut Output, command: &EdiCommand) -> Result<Exit, Failure> {
     match command.clone() {
-        EdiCommand::Run { partners, once } => {
+        EdiCommand::Run {
+            partners,
+            once,
+            failover,
+        } => {
             Box::pin(gateway::run(
                 global,
                 output,
-                &gateway::EdiCommand::Run { partners, once },
+                &gateway::EdiCommand::Run {
+                    partners,
+                    once,
+                    failover,
+                },
             ))
             .await
         }

@@ -1,6 +1,7 @@
 //! `portcullis cluster status`: prints one node's view of the cluster and assesses the cluster's health.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use portcullis_domain::health_alarms::{MAX_CLOCK_SKEW_MS, is_disk_nearly_full};
 use portcullis_proto::v1;
@@ -23,12 +24,15 @@ use crate::personal_data_replication;
 const LOST_READINGS_PREFIX: &str = "lost:";
 /// Name prefix of the alarms for lost personal records.
 pub(super) const LOST_PERSONAL_PREFIX: &str = "lost-personal:";
+/// Only the leader knows the leases, and a status must not wait for an election.
+const LEASES_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Replication status of the data stored outside the Raft log.
+/// The state kept outside the Raft log: replicated data, and leases.
 #[derive(Default)]
 struct DataStatus {
     readings: String,
     personal: String,
+    leases: v1::ListLeasesResponse,
     /// Any problem listed here marks the cluster as degraded.
     problems: Vec<String>,
 }
@@ -40,6 +44,11 @@ pub(super) async fn show(cluster: &Cluster, output: &mut Output, all_placements:
         personal_data_replication::fetch(cluster)
     );
     let mut data = DataStatus::default();
+    if status.leader.is_some() {
+        let leader = cluster.with_timeout(LEASES_TIMEOUT.min(cluster.timeout()));
+        let leases = Box::pin(leader.call(&v1::ListLeasesRequest {})).await;
+        data.leases = leases.unwrap_or_default();
+    }
     let reading_replicas = reading_replicas.unwrap_or_else(|failure| {
         data.problems
             .push(format!("the raw readings could not be counted: {}", failure.what));
@@ -88,6 +97,7 @@ pub(super) async fn show(cluster: &Cluster, output: &mut Output, all_placements:
             if let Ok(Some(personal)) = &personal {
                 json["personal_data"] = to_json("GetPersonalDataCopiesResponse", personal);
             }
+            json["services"] = to_json("ListLeasesResponse", &data.leases)["leases"].take();
             json["health"] = json!(health_label(exit));
             json["troubles"] = json!(problems);
             json
@@ -269,6 +279,31 @@ fn node_warnings(node: &v1::Node) -> Vec<String> {
     warnings
 }
 
+/// Names the member that runs a service, and those that wait to take over.
+fn describe_lease(lease: &v1::ServiceLease) -> String {
+    let service = match lease.service() {
+        v1::LeasedService::ScannerGateway => "scanner gateway",
+        v1::LeasedService::EdiGateway => "EDI gateway",
+        v1::LeasedService::Worker => "worker",
+        v1::LeasedService::Unspecified => "unknown service",
+    };
+    let mut text = match lease.holder {
+        Some(holder) => format!("{service} on node-{holder}"),
+        None => format!("{service} on no member"),
+    };
+    for claimant in lease
+        .claimants
+        .iter()
+        .filter(|claimant| Some(claimant.member) != lease.holder)
+    {
+        text += &match claimant.reachable_folders {
+            0 => format!(", node-{} waits without its folders", claimant.member),
+            _ => format!(", node-{} waits", claimant.member),
+        };
+    }
+    text
+}
+
 /// Formats clock skew for a sentence, such as "2.0 s behind".
 fn describe_skew(ms: i64) -> String {
     let span = format_duration(ms.unsigned_abs());
@@ -357,6 +392,10 @@ fn render_status(status: &v1::GetStatusResponse, data: &DataStatus, all_placemen
         ),
         ("readings", data.readings.clone()),
         ("personal", data.personal.clone()),
+        (
+            "services",
+            Vec::from_iter(data.leases.leases.iter().map(describe_lease)).join("; "),
+        ),
         ("indexing", describe_building_indexes(&status.nodes)),
         ("standby lag", standby::describe_lag(&status.nodes)),
         (
@@ -583,7 +622,7 @@ Actors (--placements lists each fusion shard)
         let data = DataStatus {
             readings: "each on two nodes".to_owned(),
             personal: "on every node".to_owned(),
-            problems: Vec::new(),
+            ..DataStatus::default()
         };
         assert_eq!(render_status(&status(), &data, false, Layout::unbounded()), expected);
     }

@@ -5,11 +5,13 @@ mod schedule;
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
+use std::rc::Rc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use portcullis_client::signal::shutdown_signal;
 use portcullis_config::DailyTime;
+use portcullis_gateway::lease::{FailoverArgs, Lease};
 use portcullis_proto::v1;
 use portcullis_proto::v1::update_job_request::{Progress, Success, Update};
 use portcullis_server::backup::store::Store;
@@ -71,6 +73,8 @@ pub struct WorkerArgs {
     /// Number of days for which the last backup of each day is kept, in addition to the twelve newest.
     #[arg(long, value_name = "DAYS", default_value_t = backup::DEFAULT_KEEP_DAYS)]
     keep_days: u32,
+    #[command(flatten)]
+    failover: FailoverArgs,
 }
 
 /// The jobs that a [`Worker`] runs, one at a time. The process has a worker for each queue, so that training does not
@@ -112,22 +116,53 @@ struct Worker {
     backed_up_changes: Option<u64>,
     /// Port time of the first successful poll.
     started_ms: Option<u64>,
+    lease: Rc<Lease>,
+    /// Whether the next poll is the first with the lease, and may find a job that the previous holder left running.
+    is_taking_over: bool,
+    /// Whether another member may have backed up to the store, which must then not be empty.
+    continues_store: bool,
     stop: CancellationToken,
+}
+
+/// Removes a job's temporary files, also if the lease is lost while the job runs.
+struct ScratchGuard<'a>(&'a Path);
+
+impl Drop for ScratchGuard<'_> {
+    fn drop(&mut self) {
+        _ = fs::remove_dir_all(self.0);
+    }
 }
 
 pub(super) async fn run(global: &GlobalOptions, args: &WorkerArgs) -> Result<Exit, Failure> {
     backup::set_private_umask();
     let stop = CancellationToken::new();
-    let mut backups = Worker::new(global, args, Queue::Backups, stop.clone())?;
-    let mut training = Worker::new(global, args, Queue::Training, stop.clone())?;
+    let lease = Rc::new(Lease::new(v1::LeasedService::Worker, args.failover.member));
+    let mut backups = Worker::new(global, args, Queue::Backups, Rc::clone(&lease), stop.clone())?;
+    let mut training = Worker::new(global, args, Queue::Training, Rc::clone(&lease), stop.clone())?;
     let _lock = lock_work_dir(&args.work_dir)?;
-    let signal = shutdown_signal();
+    let (signal, stopped) = (shutdown_signal(), stop.clone());
     tokio::spawn(async move {
         signal.await;
         stop.cancel();
     });
     print_stderr(format!("Waiting for jobs. Backups go to {}.", backups.store_url));
-    futures::future::join(Box::pin(backups.serve()), Box::pin(training.serve())).await;
+    let (cluster, url, data_dir) = (
+        backups.global.cluster()?,
+        backups.store_url.clone(),
+        backups.data_dir.clone(),
+    );
+    let connect = || Ok::<_, Failure>(cluster.with_timeout(cluster.timeout()));
+    let reachable_folders = lease.probe_folders(move || u32::from(backup::reaches_store(&url, &data_dir)));
+    let serve = lease.while_active(async || {
+        futures::future::join(Box::pin(backups.serve()), Box::pin(training.serve())).await;
+    });
+    // An active worker ends its job itself before it stops.
+    let stopped_while_waiting = async {
+        stopped.cancelled().await;
+        lease.until_active_is(false).await;
+    };
+    let work = futures::future::select(Box::pin(serve), Box::pin(stopped_while_waiting));
+    Box::pin(lease.run(&connect, &*reachable_folders, async { drop(work.await) })).await;
     Ok(Exit::Ok)
 }
 
@@ -169,7 +204,13 @@ fn store_url(destination: &Path) -> Result<String, Failure> {
 }
 
 impl Worker {
-    fn new(global: &GlobalOptions, args: &WorkerArgs, queue: Queue, stop: CancellationToken) -> Result<Self, Failure> {
+    fn new(
+        global: &GlobalOptions,
+        args: &WorkerArgs,
+        queue: Queue,
+        lease: Rc<Lease>,
+        stop: CancellationToken,
+    ) -> Result<Self, Failure> {
         let mut global = global.clone();
         let (data_dir, node_zone) = match &args.data_dir {
             Some(data_dir) => (data_dir.clone(), "UTC".to_owned()),
@@ -219,12 +260,17 @@ impl Worker {
             own_entries: AtomicU64::new(0),
             backed_up_changes: None,
             started_ms: None,
+            lease,
+            is_taking_over: false,
+            continues_store: false,
             stop,
         })
     }
 
     /// Polls for jobs until the worker is stopped.
     async fn serve(&mut self) {
+        (self.backed_up_changes, self.started_ms) = (None, None);
+        self.is_taking_over = self.lease.is_enabled();
         let mut last_error = None;
         while !self.stop.is_cancelled() {
             let failure = Box::pin(self.poll()).await.err();
@@ -253,9 +299,14 @@ impl Worker {
     /// Runs the oldest queued job. If there is none, requests the scheduled job that is due, if any.
     async fn poll(&mut self) -> Result<(), Failure> {
         let jobs = fetch_jobs(&self.cluster).await?;
-        let is_waiting =
-            |job: &&v1::Job| job.state() == v1::JobState::Queued && Queue::for_kind(job.kind()) == self.queue;
-        let queued = jobs.jobs.iter().rfind(is_waiting);
+        self.continues_store = self.lease.has_other_members() && jobs.last_good_backup.is_some();
+        let (queue, is_taking_over) = (self.queue, std::mem::take(&mut self.is_taking_over));
+        let oldest = |state: v1::JobState| {
+            let mut own = jobs.jobs.iter().filter(|job| Queue::for_kind(job.kind()) == queue);
+            own.rfind(|job| job.state() == state)
+        };
+        let abandoned = oldest(v1::JobState::Running).filter(|_| is_taking_over);
+        let queued = abandoned.or(oldest(v1::JobState::Queued));
         if self.queue == Queue::Training {
             if let Some(job) = queued {
                 Box::pin(self.run_job(job)).await?;
@@ -301,7 +352,13 @@ impl Worker {
 
     /// Claims and runs a job, and reports its result. Returns whether it succeeded.
     async fn run_job(&self, job: &v1::Job) -> Result<bool, Failure> {
-        self.update_job(job.id, Update::Claim(true)).await?;
+        // A running job belongs to the workers' common name, so it is resumed with a report instead of a claim.
+        let first_update = match job.state() {
+            v1::JobState::Running => Update::Progress(Progress::default()),
+            _ => Update::Claim(true),
+        };
+        self.update_job(job.id, first_update).await?;
+        let scratch = ScratchGuard(&self.scratch_dir);
         print_stderr(format!(
             "Job {} started: {}.",
             job.id,
@@ -321,7 +378,7 @@ impl Worker {
             () = sleep(JOB_TIMEOUT) => Some(Err(Failure::new(Exit::Error, "it did not finish within 24 hours"))),
             () = stopped => Some(Err(Failure::new(Exit::Error, "the worker was stopped"))),
         };
-        _ = fs::remove_dir_all(&self.scratch_dir);
+        drop(scratch);
         let delivered = match outcome {
             Some(Ok(success)) => self.update_job(job.id, Update::Success(success)).await,
             Some(Err(failure)) => Err(failure),
@@ -432,6 +489,7 @@ impl Worker {
             v1::JobKind::Backup => command
                 .args(["cluster", "backup", "--job", "--to", self.store_url.as_str()])
                 .arg(format!("--keep-days={}", self.keep_days))
+                .args(self.continues_store.then_some("--continue-store"))
                 .arg("--data-dir")
                 .arg(&self.data_dir),
             v1::JobKind::TestRestore => command
@@ -442,7 +500,8 @@ impl Worker {
                     self.store_url.as_str(),
                     "--data-dir",
                 ])
-                .arg(&self.data_dir),
+                .arg(&self.data_dir)
+                .args(self.lease.is_enabled().then_some("--any-node")),
             v1::JobKind::Training => command
                 .args(["commission", "--from-cluster", "--to"])
                 .arg(training_dir)

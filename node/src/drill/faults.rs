@@ -4,7 +4,7 @@
 use std::cell::{Cell, RefCell, RefMut};
 use std::time::Duration;
 
-use futures::future::join_all;
+use futures::future::{join, join_all};
 use portcullis_config::{DrillFile, FaultAction, FaultTarget, PlannedFault};
 use portcullis_proto::v1::{self, fault::Kind};
 use portcullis_server::platform::faults::PROCESS_FAULT_DELAY;
@@ -12,7 +12,9 @@ use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tonic::Code;
 
+use super::failover::GatewayHost;
 use super::members::{Member, Members};
+use super::report::Check;
 use super::to_millis;
 use crate::output::print_stderr;
 use crate::simulated_port::{DrillCoordinator, lane_host};
@@ -58,6 +60,8 @@ pub(super) struct FaultInjector<'a> {
     has_unconfirmed_fault: Cell<bool>,
     /// Updated incrementally, so that an aborted drill can still report its faults.
     records: RefCell<Vec<FaultRecord>>,
+    /// One check for each loss of the scanner gateway's machine.
+    pub(super) takeovers: RefCell<Vec<Check>>,
 }
 
 impl<'a> FaultInjector<'a> {
@@ -77,6 +81,7 @@ impl<'a> FaultInjector<'a> {
             outage_lock: Mutex::new(()),
             has_unconfirmed_fault: Cell::new(false),
             records: RefCell::default(),
+            takeovers: RefCell::default(),
         }
     }
 
@@ -149,7 +154,12 @@ impl<'a> FaultInjector<'a> {
                 return Err("a node had not confirmed an earlier fault");
             }
             let status = self.wait_for_leader().await.ok_or("no node knew a leader")?;
+            let gateway_host = match target {
+                FaultTarget::GATEWAY_HOST => Some(Box::pin(GatewayHost::find(self.members)).await?),
+                _ => None,
+            };
             let is_target = |id: u64| match target {
+                FaultTarget::GATEWAY_HOST => gateway_host.as_ref().is_some_and(|host| host.node == id),
                 FaultTarget::Leader => status.leader == Some(id),
                 FaultTarget::Follower => ids().find(|id| Some(*id) != status.leader) == Some(id),
                 FaultTarget::LaneHost => lane.and_then(|lane| lane_host(lane.0, &status)) == Some(id),
@@ -158,10 +168,15 @@ impl<'a> FaultInjector<'a> {
             };
             ends_at = Instant::now() + fault.lasts;
             let nodes = self.members.0.iter().filter(|member| is_target(member.id));
-            if join_all(nodes.map(|member| self.inject_on_node(fault, member, &status)))
-                .await
-                .is_empty()
-            {
+            let injections = join_all(nodes.map(|member| self.inject_on_node(fault, member, &status)));
+            let watch_takeover = async {
+                if let Some(host) = &gateway_host {
+                    let check = Box::pin(host.check_takeover(self.members, fault.lasts)).await;
+                    self.takeovers.borrow_mut().push(check);
+                }
+            };
+            let (injected, ()) = join(injections, watch_takeover).await;
+            if injected.is_empty() {
                 return Err("no such node existed");
             }
         }

@@ -11,6 +11,7 @@
 //! | `probe_writes` | continuous probe writes and reads |
 //! | `lanes` | simulated containers |
 //! | `gateway` | the faults of a simulated scanner's gateway |
+//! | `failover` | checks that another member's scanner gateway takes over |
 //! | `guards` | conditions that abort a drill |
 //! | `readiness` | watches the readiness of the nodes |
 //! | `lane_stalls` | measures how long the real lanes are stalled |
@@ -22,6 +23,7 @@
 
 mod catalog;
 mod evaluate;
+mod failover;
 mod faults;
 mod gateway;
 mod guards;

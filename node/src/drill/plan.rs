@@ -6,6 +6,7 @@ use portcullis_proto::v1;
 use portcullis_wire::context::Context;
 use tonic::Code;
 
+use super::failover::GatewayHost;
 use super::members::Members;
 use crate::exercise::{TERMINAL, is_used_by_exercise};
 use crate::failure::{Exit, Failure};
@@ -54,7 +55,11 @@ pub(crate) async fn blockers(
         add_reason("gateway drills need cluster version 6 (see `portcullis cluster upgrade`)".to_owned());
     }
     for fault in &drill.faults {
-        if let FaultTarget::Node(node) = fault.on
+        if fault.on == FaultTarget::GATEWAY_HOST {
+            if let Err(reason) = Box::pin(GatewayHost::find(members)).await {
+                add_reason(reason.to_owned());
+            }
+        } else if let FaultTarget::Node(node) = fault.on
             && members.0.iter().all(|member| member.id != node)
         {
             add_reason(format!("the cluster has no node-{node}"));

@@ -96,6 +96,7 @@ impl DrillRun {
                 }
             }
             let faults_ended_at = injector.inject_all(drill, self.screening_timeout()).await;
+            observations.expectations.extend(injector.takeovers.take());
             let newest = writers.results().newest_entry();
             let recovery = wait_for_recovery(
                 members,

@@ -2,6 +2,8 @@
 //!
 //! The EDI gateway sends the terminal a status code for each container: 4 (released), 5 (must wait) or 7 (detained).
 
+mod failover;
+
 use std::fs::{self, File};
 use std::io::Write as _;
 use std::path::Path;

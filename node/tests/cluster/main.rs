@@ -30,6 +30,7 @@ mod edifact;
 mod examinations;
 mod exercises;
 mod external_algorithms;
+mod failover;
 mod file_server;
 mod freeze;
 mod gate_clients;

@@ -185,7 +185,10 @@ pub fn encode_scanner(scanner: &Scanner, now: Timestamp) -> pb::list_scanners_re
     let installed = scanner
         .lane()
         .map(|lane| (lane, scanner.declared_sensors(), scanner.timing()));
+    let heartbeat = scanner.heartbeat_times();
     pb::list_scanners_response::Scanner {
+        heartbeat_age_ms: heartbeat.map(|(at, _)| now.0.saturating_sub(at.0)),
+        delivery_lag_ms: heartbeat.and_then(|(_, until)| now.0.checked_sub(until?.0)),
         definition: Some(encode_definition(&scanner.spec, installed)),
         last_scan_at_ms: scanner.last_recorded.map(|at| at.0),
         restored_until_ms: scanner.restored_until.map(|at| at.0),

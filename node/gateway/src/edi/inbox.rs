@@ -159,6 +159,9 @@ pub(super) fn prune(gateway: &Gateway<'_>, outbox: &Outbox) -> Result<(), Failur
         }
     }
     journal::prune(partner_dir, time::now())?;
+    if gateway.lease.check().is_err() {
+        return Ok(());
+    }
     let receipts = folder::receipts_directory(&outbox.partner).map(|directory| list(&directory));
     for file in receipts.transpose()?.unwrap_or_default() {
         let is_receipt = ["ACCEPTED-", "REJECTED-"]
@@ -176,10 +179,11 @@ pub(super) fn prune(gateway: &Gateway<'_>, outbox: &Outbox) -> Result<(), Failur
 /// overtake.
 pub(super) async fn poll(gateway: &Gateway<'_>, outbox: &RefCell<Outbox>) -> Result<PollOutcome, Failure> {
     let partner = outbox.borrow().partner.clone();
-    let Some(inbox) = &partner.inbox else {
+    // The status sync loop reports why a lease has lapsed.
+    let Some(inbox) = partner.inbox.as_ref().filter(|_| gateway.lease.check().is_ok()) else {
         return Ok(PollOutcome::default());
     };
-    let prepared = folder::prepare_inbox(&partner, inbox, &outbox.borrow().partner_dir);
+    let prepared = folder::prepare_inbox(&partner, inbox, &outbox.borrow().partner_dir, &gateway.lease);
     // A cluster is ready once it has been told which containers its predecessor had stopped. Errors are ignored here,
     // because the status sync loop reports them.
     let ready_site = || {
@@ -197,6 +201,7 @@ pub(super) async fn poll(gateway: &Gateway<'_>, outbox: &RefCell<Outbox>) -> Res
         Box::pin(resubmit_lost(gateway, &site, &partner, &partner_dir)).await?;
         outbox.borrow_mut().resubmitted_to.clone_from(&site.id);
     }
+    gateway.lease.check()?;
     let swept = prepared.and_then(|()| consumed::sweep(inbox, consumed::RETENTION));
     let files = match swept.and_then(|()| list(inbox)) {
         Ok(files) => files,
@@ -245,6 +250,7 @@ pub(super) async fn poll(gateway: &Gateway<'_>, outbox: &RefCell<Outbox>) -> Res
         }
         // If a new file has replaced this one, leave it for the next poll.
         if file.is_unchanged() {
+            gateway.lease.check()?;
             if let Err(failure) = file.remove(&bytes) {
                 return Err(Box::pin(report_blocked(&site, &partner, failure)).await);
             }
@@ -444,6 +450,7 @@ async fn process_file(
         (Verdict::Accepted, _) => ("accepted", outcome.summary()),
         _ => ("partly_accepted", outcome.summary()),
     };
+    gateway.lease.check()?;
     let receipt_name = file.labelled_name(result);
     let copied = if reasons.is_empty() {
         Ok(())

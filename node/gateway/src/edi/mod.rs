@@ -18,6 +18,7 @@ mod submit;
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+use std::rc::Rc;
 use std::time::Duration;
 
 use clap::Subcommand;
@@ -34,9 +35,10 @@ use tokio::time::{sleep, timeout};
 
 use self::metrics::Metrics;
 use self::outbox::Outbox;
-use self::partners::{Settings, StatusScope};
+use self::partners::{Partner, Settings, StatusScope};
 use self::statuses::StatusSyncer;
 use crate::fence::{self, Fence};
+use crate::lease::{FailoverArgs, Lease};
 use crate::state::{lock_state_dir, poll_loop};
 
 /// Interval between polls of each inbox and of the decision log.
@@ -61,14 +63,18 @@ pub enum EdiCommand {
         #[arg(long, value_name = "FILE")]
         partners: PathBuf,
         /// Run once and exit, for example from cron.
-        #[arg(long)]
+        #[arg(long, conflicts_with = "member")]
         once: bool,
+        /// Failover options.
+        #[command(flatten)]
+        failover: FailoverArgs,
     },
 }
 
 /// State shared by the gateway's loops. They all run on one thread and never hold a `RefCell` borrow across an await.
 struct Gateway<'a> {
     fence: Fence,
+    lease: Rc<Lease>,
     metrics: Metrics,
     /// After a restore, the gateway must first tell the new cluster which containers the former cluster had stopped.
     /// This is the ID of the cluster for which that step is done. Files are submitted only to this cluster.
@@ -82,7 +88,11 @@ struct Gateway<'a> {
 
 /// Runs `portcullis edi`.
 pub async fn run(global: &GlobalOptions, output: &mut Output, command: &EdiCommand) -> Result<Exit, Failure> {
-    let EdiCommand::Run { partners, once } = command;
+    let EdiCommand::Run {
+        partners,
+        once,
+        failover,
+    } = command;
     enable_stderr_timestamps();
     let stop = shutdown_signal();
     let settings = Settings::load(partners)?;
@@ -94,12 +104,16 @@ pub async fn run(global: &GlobalOptions, output: &mut Output, command: &EdiComma
     }
     let _lock = lock_state_dir(&settings.state_dir)?;
     let listener = crate::metrics::listen(settings.metrics).await?;
+    let lease = Rc::new(Lease::new(v1::LeasedService::EdiGateway, failover.member));
+    let probed_partners = settings.partners.clone();
+    let reachable_folders = lease.probe_folders(move || probed_partners.iter().map(count_reachable_folders).sum());
     let outboxes = settings
         .partners
         .iter()
-        .map(|partner| RefCell::new(Outbox::new(partner.clone(), &settings.state_dir)));
+        .map(|partner| RefCell::new(Outbox::new(partner.clone(), &settings.state_dir, Rc::clone(&lease))));
     let gateway = Gateway {
         fence: Fence::open(&global.cluster()?, Some(&settings.state_dir), FOLLOW_COMMAND).await?,
+        lease: Rc::clone(&lease),
         metrics: Metrics::new(settings.partners.iter().map(|partner| partner.name.clone())),
         stops_reported_to: RefCell::default(),
         outboxes: outboxes.collect(),
@@ -120,15 +134,29 @@ pub async fn run(global: &GlobalOptions, output: &mut Output, command: &EdiComma
         if *once {
             gateway.run_once().await
         } else {
-            gateway.serve().await
+            // Copies contain names, so they also expire while another member holds the lease.
+            let pruning = poll_loop(PRUNE_INTERVAL, async || gateway.prune());
+            let service = lease.while_active(async || gateway.serve().await);
+            tokio::try_join!(Box::pin(service), pruning).map(drop)
         }
     };
-    let metrics_server = crate::metrics::serve(listener, || gateway.metrics.render(gateway.fence.refused_count()));
-    tokio::select! {
-        result = gateway.fence.run_with_probes(Box::pin(work)) => result.map(|()| Exit::Ok),
-        () = Box::pin(metrics_server) => Ok(Exit::Ok),
-        () = stop => Ok(if *once { Exit::Interrupted } else { Exit::Ok }),
-    }
+    let metrics_server = crate::metrics::serve(listener, &lease, || {
+        gateway.metrics.render(gateway.fence.refused_count())
+    });
+    let until_stopped = async {
+        tokio::select! {
+            result = gateway.fence.run_with_probes(Box::pin(work)) => result.map(|()| Exit::Ok),
+            () = Box::pin(metrics_server) => Ok(Exit::Ok),
+            () = stop => Ok(if *once { Exit::Interrupted } else { Exit::Ok }),
+        }
+    };
+    let connect = || gateway.fence.current_cluster();
+    lease.run(&connect, &*reachable_folders, Box::pin(until_stopped)).await
+}
+
+/// Counts the partner's folders that some member's gateway has used, and that this one can read.
+fn count_reachable_folders(partner: &Partner) -> u32 {
+    u32::from(partner.inbox.as_deref().is_some_and(folder::has_entries)) + u32::from(outbox::has_shared_record(partner))
 }
 
 /// Runs `portcullis edi follow`.
@@ -160,8 +188,13 @@ impl Gateway<'_> {
     /// Runs continuously. Each inbox has its own loop, so that a large file does not delay other partners' files or the
     /// delivery of holds.
     async fn serve(&self) -> Result<(), Failure> {
+        self.stops_reported_to.take();
         for outbox in &self.outboxes {
-            outbox.borrow_mut().recover()?;
+            let reloaded = outbox.borrow_mut().reload();
+            // The holder of a lease keeps running without an outbox, to serve the other partners.
+            if !self.lease.is_enabled() {
+                reloaded?;
+            }
         }
         let names: Vec<&str> = self
             .settings
@@ -183,8 +216,7 @@ impl Gateway<'_> {
         let statuses = poll_loop(POLL_INTERVAL, async || {
             self.metrics.track_statuses(syncer.sync(self).await)
         });
-        let pruning = poll_loop(PRUNE_INTERVAL, async || self.prune());
-        tokio::try_join!(try_join_all(inboxes), Box::pin(statuses), pruning).map(drop)
+        tokio::try_join!(try_join_all(inboxes), Box::pin(statuses)).map(drop)
     }
 
     /// Processes every inbox and syncs statuses once. Continues after failures where possible, and returns the first

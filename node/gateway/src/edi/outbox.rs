@@ -2,11 +2,14 @@
 //!
 //! Sending has three steps: write the files to a staging directory, save the record, and rename the files into the
 //! outbox. After a crash, a recorded file is therefore undelivered if and only if it is still staged.
+//!
+//! A gateway that fails over also keeps the record in the staging directory, where the next holder of the lease finds it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self};
 use std::io;
 use std::path::{Path, PathBuf};
+use std::rc::Rc;
 
 use portcullis_command::failure::Failure;
 use portcullis_command::files;
@@ -17,7 +20,8 @@ use serde::{Deserialize, Serialize};
 
 use super::partners::Partner;
 use super::stops::{StopKind, Stops};
-use crate::state::{create_private_dir, io_context, sync_dir, write_durably};
+use crate::lease::Lease;
+use crate::state::{create_private_dir, io_context, read_if_present, sync_dir, write_durably};
 
 /// Located inside the outbox, because renames are atomic only within one file system.
 const STAGING_DIR: &str = ".staging";
@@ -83,6 +87,9 @@ struct Record {
     /// The containers that the partner was told to block.
     #[serde(default)]
     stops: Stops,
+    /// The staging directory had the original, which another member may have changed since.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_shared: bool,
 }
 
 pub(super) struct Outbox {
@@ -94,9 +101,25 @@ pub(super) struct Outbox {
     record: Record,
     /// Whether the in-memory record matches the files on disk.
     recovered: bool,
+    lease: Rc<Lease>,
+}
+
+pub(super) fn has_shared_record(partner: &Partner) -> bool {
+    fs::File::open(partner.outbox.join(STAGING_DIR).join(RECORD_FILE)).is_ok()
 }
 
 impl Record {
+    fn read(directory: &Path) -> Result<Option<Self>, Failure> {
+        let path = directory.join(RECORD_FILE);
+        let parse = |bytes: Vec<u8>| {
+            serde_json::from_slice(&bytes).map_err(|error| {
+                files::failure(&path, format!("the record of sent statuses is damaged: {error}"))
+                    .with_hint("delete the file; the status of every open container is then sent again")
+            })
+        };
+        read_if_present(&path)?.map(parse).transpose()
+    }
+
     /// Applies `changes` and returns the inverse changes.
     fn apply(&mut self, changes: StatusChanges) -> StatusChanges {
         let apply = |(container, sent): (String, Option<SentStatus>)| {
@@ -111,14 +134,21 @@ impl Record {
 }
 
 impl Outbox {
-    pub(super) fn new(partner: Partner, state_dir: &Path) -> Self {
+    pub(super) fn new(partner: Partner, state_dir: &Path, lease: Rc<Lease>) -> Self {
         Self {
             partner_dir: state_dir.join(&partner.name),
             partner,
             resubmitted_to: String::new(),
             record: Record::default(),
             recovered: false,
+            lease,
         }
+    }
+
+    /// Loads the record again, because another member may have continued the outbox.
+    pub(super) fn reload(&mut self) -> Result<(), Failure> {
+        self.recovered = false;
+        self.recover()
     }
 
     /// Loads the record at startup and after a failure. Delivers staged acknowledgements but discards staged statuses,
@@ -127,7 +157,16 @@ impl Outbox {
         if self.recovered {
             return Ok(());
         }
-        let (staging, path) = (self.staging_dir(), self.partner_dir.join(RECORD_FILE));
+        self.lease.check()?;
+        let (staging, is_shared) = (
+            self.staging_dir(),
+            self.lease.is_enabled() && !self.partner.text_receipts,
+        );
+        // Holds that were written to an empty mount point would count as delivered.
+        if is_shared && self.lease.has_other_members() && !staging.is_dir() {
+            let hint = format!("mount it; if it is a new outbox, create the directory {STAGING_DIR} in it");
+            return Err(files::failure(&self.partner.outbox, "no gateway has used this outbox").with_hint(hint));
+        }
         create_private_dir(&self.partner_dir)?;
         io_context(
             &self.partner.outbox,
@@ -135,13 +174,18 @@ impl Outbox {
             fs::create_dir_all(&self.partner.outbox),
         )?;
         create_private_dir(&staging)?;
-        self.record = match fs::read(&path) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Record::default(),
-            read => serde_json::from_slice(&io_context(&path, "read the file", read)?).map_err(|error| {
-                files::failure(&path, format!("the record of sent statuses is damaged: {error}"))
-                    .with_hint("delete the file; the status of every open container is then sent again")
-            })?,
+        let local = Record::read(&self.partner_dir);
+        let shared = match is_shared || matches!(&local, Ok(Some(record)) if record.is_shared) {
+            true => Record::read(&staging)?,
+            false => None,
         };
+        let is_local_copy = shared.is_none();
+        self.record = match shared {
+            Some(record) => record,
+            None => local?.unwrap_or_default(),
+        };
+        // The record may come from a shared folder, so a name in it must not lead to another directory.
+        self.record.staged.retain(|(name, _)| !name.contains('/'));
         for (name, undo) in std::mem::take(&mut self.record.staged) {
             let staged = staging.join(&name);
             match (
@@ -153,10 +197,18 @@ impl Outbox {
                 (true, false) => drop(self.record.apply(undo)),
             }
         }
+        if is_local_copy && self.record.is_shared {
+            // The partner may have been sent other statuses since. No status has an empty code, so all are sent again.
+            self.record.sent.values_mut().for_each(|sent| sent.code.clear());
+        }
+        self.record.is_shared = is_shared;
         self.save()?;
         for entry in io_context(&staging, "list the directory", fs::read_dir(&staging))? {
             let path = io_context(&staging, "list the directory", entry)?.path();
-            io_context(&path, "remove the file", fs::remove_file(&path))?;
+            if !(is_shared && path.ends_with(RECORD_FILE)) {
+                self.lease.check()?;
+                io_context(&path, "remove the file", fs::remove_file(&path))?;
+            }
         }
         self.recovered = true;
         Ok(())
@@ -327,6 +379,7 @@ impl Outbox {
         self.recovered = false;
         self.record.staged.clear();
         for outgoing_file in outgoing {
+            self.lease.check()?;
             write_durably(
                 &self.staging_dir().join(&outgoing_file.name),
                 &outgoing_file.bytes,
@@ -348,6 +401,7 @@ impl Outbox {
     }
 
     fn deliver(&self, name: &str) -> Result<(), Failure> {
+        self.lease.check()?;
         let path = self.partner.outbox.join(name);
         io_context(
             &path,
@@ -358,15 +412,24 @@ impl Outbox {
     }
 
     fn save(&self) -> Result<(), Failure> {
-        let (temp_path, path) = (self.partner_dir.join("state.next"), self.partner_dir.join(RECORD_FILE));
+        if self.record.is_shared {
+            self.save_in(&self.staging_dir())?;
+        }
+        self.save_in(&self.partner_dir)
+    }
+
+    fn save_in(&self, directory: &Path) -> Result<(), Failure> {
+        let (temp_path, path) = (directory.join("state.next"), directory.join(RECORD_FILE));
         let bytes = io_context(
             &path,
             "encode the record",
             serde_json::to_vec(&self.record).map_err(io::Error::other),
         )?;
+        self.lease.check()?;
         write_durably(&temp_path, &bytes, 0o600)?;
+        self.lease.check()?;
         io_context(&path, "replace the file", fs::rename(&temp_path, &path))?;
-        sync_dir(&self.partner_dir)
+        sync_dir(directory)
     }
 }
 
@@ -377,9 +440,60 @@ pub(super) mod tests {
 
     pub(in crate::edi) fn open_outbox(base: &Path) -> Outbox {
         let mut settings = Settings::parse(PARTNERS_TOML, base).unwrap();
-        let mut outbox = Outbox::new(settings.partners.remove(0), &settings.state_dir);
+        let lease = Rc::new(Lease::new(v1::LeasedService::EdiGateway, None));
+        let mut outbox = Outbox::new(settings.partners.remove(0), &settings.state_dir, lease);
         outbox.recover().unwrap();
         outbox
+    }
+
+    /// Returns the outbox as a member with its own state directory sees it, before it has loaded the record.
+    fn outbox_of_member(base: &Path, member: &str) -> Outbox {
+        let partner = Settings::parse(PARTNERS_TOML, base).unwrap().partners.remove(0);
+        let lease = Lease::granted(v1::LeasedService::EdiGateway, 600_000);
+        Outbox::new(partner, &base.join(member), Rc::new(lease))
+    }
+
+    fn send_status(outbox: &mut Outbox, code: &str) -> Result<(), Failure> {
+        let file = status_file(outbox, "A", code);
+        outbox.send(vec![file], Vec::new(), None)
+    }
+
+    #[test]
+    fn members_continue_one_record_and_drop_the_staged_release_of_a_lost_one() {
+        let base = tempfile::tempdir().unwrap();
+        let [mut first, mut second] = ["first", "second"].map(|member| outbox_of_member(base.path(), member));
+        assert!(first.reload().is_err() && !first.partner.outbox.exists());
+        send_status(&mut open_outbox(base.path()), "5").unwrap();
+        first.reload().unwrap();
+        // The first member's clock is ahead.
+        first.record.reference = time::now() + 3_600_000;
+        send_status(&mut first, "7").unwrap();
+        let release = status_file(&mut first, "A", "4");
+        first.stage(vec![release], Vec::new(), None).unwrap();
+
+        second.reload().unwrap();
+        assert_eq!(second.sent_statuses()["A"].code, "7");
+        send_status(&mut second, "5").unwrap();
+        first.reload().unwrap();
+        assert_eq!(first.sent_statuses()["A"].code, "5");
+        assert_eq!(delivered(&first), ["A 5", "A 7", "A 5"]);
+
+        fs::remove_file(first.staging_dir().join(RECORD_FILE)).unwrap();
+        first.reload().unwrap();
+        assert_eq!(first.sent_statuses()["A"].code, "", "a local copy may be outdated");
+    }
+
+    #[test]
+    fn nothing_is_written_after_the_lease_has_lapsed() {
+        let base = tempfile::tempdir().unwrap();
+        let mut outbox = open_outbox(base.path());
+        let release = status_file(&mut outbox, "A", "4");
+        let name = release.name.clone();
+        outbox.stage(vec![release], Vec::new(), None).unwrap();
+        outbox.lease = Rc::new(Lease::granted(v1::LeasedService::EdiGateway, 0));
+        assert!(outbox.deliver(&name).is_err() && outbox.reload().is_err() && send_status(&mut outbox, "4").is_err());
+        assert!(delivered(&outbox).is_empty());
+        assert_eq!(fs::read_dir(outbox.staging_dir()).unwrap().count(), 1);
     }
 
     fn status_file(outbox: &mut Outbox, container: &str, code: &str) -> OutgoingFile {

@@ -82,12 +82,13 @@ impl FolderHealth {
     }
 }
 
-/// Sends heartbeats until the future is dropped.
+/// Sends heartbeats until the future is dropped, except while the gateway waits for the lease.
 ///
 /// Failures are ignored: the watcher already reports connection and registration errors, and nodes older than 0.6.0 do
 /// not support the RPC.
 pub(super) async fn send_forever<T>(sender: &Sender, scanner: &str, folder: &FolderHealth) -> T {
     loop {
+        sender.lease.until_active_is(true).await;
         // A gateway whose records would be refused must not make the scanner look healthy.
         if sender.check_registration(scanner).await.is_ok() {
             let unread_files = folder.unread_files.take();

@@ -23,7 +23,7 @@ use crate::state::{io_context, replace_file_with};
 /// The journal is compacted once it has `2 * live + COMPACTION_SLACK` entries, where `live` is the number of files and
 /// log records that still exist.
 const COMPACTION_SLACK: usize = 100_000;
-/// A new journal starts this long before a restored cluster's last scan, to cover files that were still pending.
+/// A new journal that replaces another starts this long before its last scan, to cover files that were still pending.
 const RESTORE_MARGIN_MS: u64 = 24 * 3_600_000;
 /// Set in a row's timestamp if the row belongs to `move_keys`.
 const MOVE_KEY_FLAG: u64 = 1 << 63;
@@ -185,7 +185,21 @@ impl Journal {
     /// Moves a new journal's start back to the restored cluster's last scan, however old the backup is. This handles a
     /// journal that was lost along with the cluster's machine.
     fn rewind_to_backup(&mut self, registration: &Registration) {
-        let last_scan = registration.restored_until_ms.and(registration.last_scan_at_ms);
+        self.rewind(registration.restored_until_ms.and(registration.last_scan_at_ms));
+    }
+
+    /// Moves a new journal's start back to the last delivery of another member's gateway, however long none has run.
+    /// Must be called before [`bind_to_cluster`](Self::bind_to_cluster).
+    pub(super) fn rewind_for_takeover(&mut self, registration: &Registration, now_ms: u64) {
+        if self.cluster == Fingerprint::default() {
+            let delivered_until = registration
+                .delivery_lag
+                .map(|lag| now_ms.saturating_sub(lag.as_millis() as u64));
+            self.rewind(delivered_until.into_iter().chain(registration.last_scan_at_ms).min());
+        }
+    }
+
+    fn rewind(&mut self, last_scan: Option<u64>) {
         let since_ms = last_scan.map(|at| at.saturating_sub(RESTORE_MARGIN_MS));
         if let Some(since_ms) = since_ms.filter(|at| *at < self.since_ms) {
             self.since_ms = since_ms;
@@ -216,6 +230,10 @@ impl Journal {
     /// Returns whether the folder has never been listed, even as an empty folder.
     pub(super) fn is_unused(&self) -> bool {
         self.move_keys.len() == 1 && self.move_keys.get(&NO_FILES_MARKER).is_some()
+    }
+
+    pub(super) fn has_seen_files(&self) -> bool {
+        self.move_keys.get(&NO_FILES_MARKER).is_none()
     }
 
     pub(super) fn is_fully_listed(&self, scanner: &Scanner) -> bool {

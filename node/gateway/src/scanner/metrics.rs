@@ -14,6 +14,8 @@ pub(super) struct ScannerMetrics {
     pub(super) failing: Cell<u64>,
     pub(super) refused_nodes: Cell<u64>,
     pub(super) last_submitted_s: Cell<u64>,
+    /// The folder responds, is recognised, and has held files. Sent with each claim of the lease.
+    pub(super) reaches_folder: Cell<bool>,
 }
 
 pub(super) fn render(scanners: &[(String, ScannerMetrics)]) -> String {

@@ -49,6 +49,7 @@ use self::watcher::Watcher;
 #[doc(hidden)]
 pub use self::watcher::stepped::SteppedFolder;
 use crate::fence::{Fence, follow};
+use crate::lease::{FailoverArgs, Lease};
 use crate::state::{create_private_dir, lock_state_dir};
 
 const FOLLOW_COMMAND: &str = "portcullis scanner follow --config FILE";
@@ -64,6 +65,9 @@ Example:
         /// The gateway's configuration (TOML): its scanners and their folders.
         #[arg(long, value_name = "FILE")]
         config: PathBuf,
+        /// Failover options.
+        #[command(flatten)]
+        failover: FailoverArgs,
     },
     /// Submit a scan or a folder of scans once. Repeats create no duplicates.
     Submit(submit::SubmitArgs),
@@ -100,22 +104,32 @@ pub async fn run(global: &GlobalOptions, output: &mut Output, command: &GatewayC
                 .print_file(|| json!({ "public_key": key }), &key)
                 .map(|()| Exit::Ok)
         }
-        GatewayCommand::Run { config } => {
+        GatewayCommand::Run { config, failover } => {
             enable_stderr_timestamps();
             let stop = shutdown_signal();
-            tokio::select! {
-                result = Box::pin(serve(global.cluster()?, output, Settings::load(config)?)) => result.map(|()| Exit::Ok),
-                () = stop => Ok(Exit::Ok),
-            }
+            let (cluster, settings) = (global.cluster()?, Settings::load(config)?);
+            Box::pin(serve(cluster, output, settings, failover.member, stop)).await?;
+            Ok(Exit::Ok)
         }
     }
 }
 
-async fn serve(cluster: Cluster, output: &mut Output, settings: Settings) -> Result<(), Failure> {
+async fn serve(
+    cluster: Cluster,
+    output: &mut Output,
+    settings: Settings,
+    member: Option<u64>,
+    stop: impl Future<Output = ()>,
+) -> Result<(), Failure> {
+    let mut stop = Box::pin(stop);
     let _lock = lock_state_dir(&settings.state_dir)?;
     scratch::set_directory(&settings.state_dir)?;
-    let fence = Fence::open(&cluster, Some(&settings.state_dir), FOLLOW_COMMAND).await?;
-    let sender = Sender::new(fence, Some(sender::load_or_create_key(&settings.state_dir)?));
+    let fence = tokio::select! {
+        fence = Fence::open(&cluster, Some(&settings.state_dir), FOLLOW_COMMAND) => fence?,
+        () = &mut stop => return Ok(()),
+    };
+    let mut sender = Sender::new(fence, Some(sender::load_or_create_key(&settings.state_dir)?));
+    sender.lease = Lease::new(v1::LeasedService::ScannerGateway, member);
     let scanner_metrics = Vec::from_iter(
         settings
             .scanners
@@ -132,11 +146,22 @@ async fn serve(cluster: Cluster, output: &mut Output, settings: Settings) -> Res
         let journal = Journal::open(&settings.state_dir, name, since_ms)?;
         watchers.push(Watcher::new(scanner, journal, &sender, scanner_metrics, &print).run());
     }
-    let metrics_server = crate::metrics::serve(listener, || metrics::render(&scanner_metrics));
-    tokio::select! {
-        result = sender.fence.run_with_probes(try_join_all(watchers)) => result.map(drop),
-        () = metrics_server => Ok(()),
-    }
+    let metrics_server = crate::metrics::serve(listener, &sender.lease, || metrics::render(&scanner_metrics));
+    let work = async {
+        tokio::select! {
+            result = sender.fence.run_with_probes(try_join_all(watchers)) => result.map(drop),
+            () = metrics_server => Ok(()),
+            () = stop => Ok(()),
+        }
+    };
+    let connect = || sender.fence.current_cluster();
+    let reachable_folders = || {
+        let reachable = scanner_metrics
+            .iter()
+            .filter(|(_, scanner)| scanner.reaches_folder.get());
+        reachable.count() as u32
+    };
+    sender.lease.run(&connect, &reachable_folders, Box::pin(work)).await
 }
 
 /// Watches one folder and submits its scans unsigned, as the demo does. Calls `on_submitted` with each scan's name and

@@ -12,6 +12,7 @@ use portcullis_proto::v1;
 use portcullis_wire::scan::decode_record;
 
 use crate::fence::Fence;
+use crate::lease::Lease;
 use crate::state::{create_private_dir, io_context, replace_file};
 
 /// Timeout for uploading and interpreting a scan, unless `--timeout` is longer. The node's `limits.call_ms` also
@@ -21,6 +22,7 @@ const SUBMIT_TIMEOUT: Duration = Duration::from_secs(60);
 /// A connection to the cluster, with the gateway's key.
 pub(super) struct Sender {
     pub(super) fence: Fence,
+    pub(super) lease: Lease,
     key: Option<SigningKey>,
 }
 
@@ -36,6 +38,8 @@ pub(super) struct Registration {
     pub(super) last_scan_at_ms: Option<u64>,
     /// The value of `last_scan_at_ms` at the time of the latest restore.
     pub(super) restored_until_ms: Option<u64>,
+    /// Some gateway has delivered every record that was in the folder this long ago.
+    pub(super) delivery_lag: Option<Duration>,
     /// The scanner's declared sensors, or else those inferred from its scans. Empty if unknown.
     pub(super) sensors: Vec<v1::Modality>,
 }
@@ -71,7 +75,8 @@ pub(super) fn downgrade_to_version_5(record: &mut v1::ScanRecord) {
 
 impl Sender {
     pub(super) fn new(fence: Fence, key: Option<SigningKey>) -> Self {
-        Self { fence, key }
+        let lease = Lease::new(v1::LeasedService::ScannerGateway, None);
+        Self { fence, lease, key }
     }
 
     /// Lists scanners with a quorum read, which fails unless the cluster can accept writes.
@@ -124,6 +129,7 @@ impl Sender {
             cluster_id: listed.cluster_id,
             last_scan_at_ms: found.last_scan_at_ms,
             restored_until_ms: found.restored_until_ms,
+            delivery_lag: found.delivery_lag_ms.map(Duration::from_millis),
             sensors,
         };
         match (found.definition, own_key) {

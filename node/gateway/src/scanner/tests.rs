@@ -182,6 +182,7 @@ fn registration(cluster: &str, last_scan_at_ms: Option<u64>) -> sender::Registra
         cluster_id: cluster.to_owned(),
         last_scan_at_ms,
         restored_until_ms: None,
+        delivery_lag: None,
         sensors: Vec::new(),
     }
 }

@@ -2,6 +2,7 @@
 //! queued in the folder.
 
 mod recognition;
+mod standby;
 pub(super) mod stepped;
 
 use std::collections::BTreeMap;
@@ -39,6 +40,8 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// as long as its listing took, but never sleeps longer than [`PAUSE_MAX`].
 const IDLE_FACTOR: u32 = 4;
 const PAUSE_MAX: Duration = Duration::from_secs(1);
+/// The additional pause between the rounds of a gateway that waits for the lease.
+const STANDBY_PAUSE: Duration = Duration::from_secs(1);
 const PROBE_INTERVAL: Duration = Duration::from_secs(2);
 /// A share counts as hung if a probe takes longer than this.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(15);
@@ -137,12 +140,14 @@ async fn probe_forever<T>(scanner: &Scanner, health: &FolderHealth, metrics: &Sc
                     "{name}: {folder} does not respond; check the file server and the mount."
                 ));
                 health.probe_failed.set(true);
+                metrics.reaches_folder.set(false);
                 metrics.failing.set(1);
                 probe.await
             }
         };
         health.probe_failed.set(!matches!(result, Ok(Ok(()))));
         if health.is_unreadable(Instant::now()) {
+            metrics.reaches_folder.set(false);
             metrics.failing.set(1);
         }
         sleep(PROBE_INTERVAL).await;
@@ -367,17 +372,33 @@ impl<'a> Watcher<'a> {
         if is_listed {
             self.metrics.last_listing_s.set(time::now() / 1000);
         }
-        self.health
-            .record_unread_files(std::mem::take(&mut folder.unread_to_report));
+        let lease = &self.sender.lease;
+        let shows_scans = is_listed && !folder.recognition.is_in_doubt && folder.journal.has_seen_files();
+        self.metrics
+            .reaches_folder
+            .set(shows_scans && !self.health.probe_failed.get());
+        let unread_files = std::mem::take(&mut folder.unread_to_report);
+        // The holder of the lease reports the same files.
+        if lease.is_active() || !lease.has_other_members() {
+            self.health.record_unread_files(unread_files);
+        }
         self.publish_backlog(&folder);
         let min_round_time = started_at.elapsed() * IDLE_FACTOR;
         let result = async {
             let (groups, listing_error) = poll_result?;
             self.metrics.pending.set(groups.len() as u64);
             if self.next_check <= started_at {
-                self.check_registration(&mut folder.journal, &mut folder.recognition)
+                let requested_at = Instant::now();
+                let registration = self
+                    .check_registration(&mut folder.journal, &mut folder.recognition)
                     .await?;
                 self.next_check = started_at + CHECK_INTERVAL;
+                if !lease.is_active() {
+                    // This removes scans from `pending`, so `groups` is outdated.
+                    return folder
+                        .adopt_deliveries(&registration, requested_at)
+                        .and(listing_error.map_or(Ok(()), Err));
+                }
             }
             // Partially submitted scans may fail again, so retry at most one per round, after all others.
             let pending = |group: &ScanGroup| &folder.pending[&group.fingerprints()];
@@ -387,7 +408,7 @@ impl<'a> Watcher<'a> {
             due.sort_by_cached_key(|scan| pending(scan).space_refusals);
             due.extend(partial.into_iter().find(|scan| pending(scan).not_before <= started_at));
             let mut published_at = Instant::now();
-            for group in due {
+            for group in due.into_iter().take_while(|_| lease.is_active()) {
                 self.submit_if_due(&mut folder, group).await?;
                 if published_at.elapsed() >= BACKLOG_INTERVAL {
                     self.publish_backlog(&folder);
@@ -400,6 +421,7 @@ impl<'a> Watcher<'a> {
         self.publish_backlog(&folder);
         self.folder = Some(folder);
         sleep(min_round_time.saturating_sub(started_at.elapsed()).min(PAUSE_MAX)).await;
+        let _ = timeout(STANDBY_PAUSE, lease.until_active_is(true)).await;
         result
     }
 
@@ -418,6 +440,9 @@ impl<'a> Watcher<'a> {
     ) -> Result<Registration, Failure> {
         let name = &self.scanner.name;
         let registration = self.sender.check_registration(name).await?;
+        if self.sender.lease.is_enabled() {
+            journal.rewind_for_takeover(&registration, time::now());
+        }
         if let lost @ 1.. = journal.bind_to_cluster(&registration)? {
             print_stderr(format!(
                 "{name}: the cluster was restored or replaced; {lost} files are submitted again if they are still in the folder."

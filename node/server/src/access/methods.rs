@@ -222,6 +222,8 @@ pub const METHODS: &[(&str, Callers)] = &[
         "JobService/CancelJob",
         Callers::Roles(&[Operator, Analyst, Administrator]),
     ),
+    // The handler checks the role that the claimed service needs.
+    ("JobService/ClaimLease", with_worker!(&[System, Device, Operator])),
     ("JobService/GetJobReport", Callers::Roles(CUSTOMS_ROLES)),
     (
         "JobService/ListJobs",
@@ -235,6 +237,7 @@ pub const METHODS: &[(&str, Callers)] = &[
             Administrator
         ]),
     ),
+    ("JobService/ListLeases", Callers::Roles(STATUS_READERS)),
     ("JobService/RequestBackup", with_worker!(OPERATOR_ROLES)),
     ("JobService/RequestTraining", Callers::Roles(MODEL_TRAINERS)),
     ("JobService/SetBackupSchedule", Callers::Roles(&[Role::Worker])),
@@ -570,7 +573,9 @@ pub fn is_allowed_for_nodes(path: &str) -> bool {
             let is_emergency = emergency_methods.into_iter().any(|method| path.ends_with(method));
             // Imports are safe because they accept only data whose digest is in the log.
             let is_import = path.ends_with("/ImportReading") || path.ends_with("/ImportPersonalData");
-            is_import || roles.contains(&Auditor) || path.starts_with("/portcullis.v1.ClusterService/") || is_emergency
+            let is_forwarded_to_leader =
+                path.starts_with("/portcullis.v1.ClusterService/") || path.ends_with("/ClaimLease");
+            is_import || roles.contains(&Auditor) || is_forwarded_to_leader || is_emergency
         }
         Some(Callers::Devices) => false,
         Some(Callers::Anybody | Callers::Everybody) | None => true,
@@ -841,6 +846,7 @@ mod tests {
             Vec::from_iter(writes),
             [
                 "WriteState",
+                "ClaimLease",
                 "RequestBackup",
                 "SetBackupSchedule",
                 "UpdateJob",

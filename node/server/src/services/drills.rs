@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use portcullis_config::drill_from_toml;
+use portcullis_config::{FaultTarget, drill_from_toml};
 use portcullis_domain::command::ExternalCommand;
 use portcullis_domain::detail;
 use portcullis_domain::drill::Drill;
@@ -45,6 +45,18 @@ impl Drills {
         self.core
             .consensus
             .with_ledger(|ledger| ledger.drill(ledger.now()).cloned())
+    }
+
+    /// Returns whether a drill that rehearses the loss of a gateway's machine has cut `node` off.
+    pub(super) fn has_taken_machine(&self, node: NodeId) -> bool {
+        let cuts_off = |fault: &Fault| {
+            fault.ends > Instant::now() && matches!(&fault.harm, FaultEffect::CutOff(nodes) if nodes.contains(&node))
+        };
+        self.faults.list().iter().any(cuts_off)
+            && self
+                .running_drill()
+                .and_then(|drill| drill_from_toml(&drill.plan).ok())
+                .is_some_and(|plan| plan.faults.iter().any(|fault| fault.on == FaultTarget::GATEWAY_HOST))
     }
 
     /// Decodes a drill request and commits it to the log.

@@ -1,4 +1,4 @@
-//! The job service: backup and training requests, worker updates and training reports.
+//! The job service: backup and training requests, worker updates, training reports and leases.
 
 use portcullis_domain::command::ExternalCommand;
 use portcullis_domain::detail;
@@ -92,6 +92,22 @@ impl JobService for GrpcServices {
             now,
             read_point,
         )))
+    }
+
+    async fn claim_lease(
+        &self,
+        request: Request<pb::ClaimLeaseRequest>,
+    ) -> Result<Response<pb::ClaimLeaseResponse>, Status> {
+        let (rpc, claim) = (RpcContext::from_request(&self.core, &request), request.into_inner());
+        self.decide_lease_claim(&rpc, claim).await.map(Response::new)
+    }
+
+    async fn list_leases(
+        &self,
+        request: Request<pb::ListLeasesRequest>,
+    ) -> Result<Response<pb::ListLeasesResponse>, Status> {
+        let rpc = RpcContext::from_request(&self.core, &request);
+        self.current_leases(&rpc).await.map(Response::new)
     }
 
     async fn get_job_report(

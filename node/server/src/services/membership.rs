@@ -32,7 +32,7 @@ const RESTART_POLL_INTERVAL: Duration = Duration::from_millis(50);
 const RETRY_DELAY: Duration = Duration::from_millis(500);
 
 /// The location of the leader, which must execute the request.
-enum LeaderRoute {
+pub(super) enum LeaderRoute {
     Local,
     Remote(Channel),
 }
@@ -559,7 +559,7 @@ impl MembershipManager {
             .map_err(|error| change_error_status(&error))
     }
 
-    fn route_to_leader(&self, is_forwarded: bool) -> Result<LeaderRoute, Status> {
+    pub(super) fn route_to_leader(&self, is_forwarded: bool) -> Result<LeaderRoute, Status> {
         let core = &self.core;
         if core.consensus.is_leader() {
             return Ok(LeaderRoute::Local);
@@ -578,7 +578,7 @@ impl MembershipManager {
 }
 
 /// Builds a request for the leader that is marked as forwarded.
-fn forwarded_request<T>(message: T, deadline: Instant) -> Request<T> {
+pub(super) fn forwarded_request<T>(message: T, deadline: Instant) -> Request<T> {
     let mut request = Request::new(message);
     request.set_timeout(deadline.saturating_duration_since(Instant::now()));
     request

@@ -24,6 +24,7 @@ mod installation;
 mod jobs;
 mod lane_routing;
 mod lanes;
+mod leases;
 mod log;
 mod login;
 mod mail;
@@ -109,6 +110,7 @@ pub struct GrpcServices {
     editions: Component<sharing::EditionCache>,
     instructions: Component<InstructionFeed>,
     lane_stats: Component<LastHourStats>,
+    leases: Component<leases::Leases>,
     watch_lists: Component<crate::selector::WatchListIndexes>,
     members: Component<membership::MembershipManager>,
     metrics: Component<metrics::MetricSources>,
@@ -295,6 +297,7 @@ impl GrpcServices {
             editions: Component::new(sharing::EditionCache::default()),
             instructions: Component::new(feed),
             lane_stats: Component::new(deps.last_hour),
+            leases: Component::new(leases::Leases::default()),
             watch_lists: Component::new(watch_lists),
             members: Component::new(membership::MembershipManager {
                 core: core(),

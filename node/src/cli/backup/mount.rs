@@ -147,6 +147,11 @@ impl Mount {
         )
     }
 
+    /// Returns whether the directory is mounted, and holds backups or is marked as a new store.
+    pub(super) fn shows_store(&self, data_dir: &Path) -> bool {
+        fs::read_dir(&self.directory).is_ok() && self.ensure_mounted(data_dir, true).is_ok()
+    }
+
     /// Records the current mount point after a backup, and removes the new-store marker.
     pub(super) fn record_backup(&self, data_dir: &Path) -> std::io::Result<()> {
         fs::write(

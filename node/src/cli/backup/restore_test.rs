@@ -30,6 +30,9 @@ pub struct TestRestoreArgs {
     /// Do not download and verify the raw readings.
     #[arg(long)]
     without_readings: bool,
+    /// Set by a worker that fails over, to test the newest backup even if another member made it.
+    #[arg(long, hide = true)]
+    any_node: bool,
 }
 
 pub(in crate::cli) async fn test_restore(output: &mut Output, args: &TestRestoreArgs) -> Result<Exit, Failure> {
@@ -85,7 +88,7 @@ async fn run(
     let started = Instant::now();
     let store = Store::open(&args.from).map_err(|error| to_failure(&error))?;
     let record = match data_dir {
-        Some(data_dir) => store.newest_backup_of(data_dir).await,
+        Some(data_dir) => store.newest_backup(data_dir, !args.any_node).await,
         None => store.find(None).await,
     };
     let record = record.map_err(|error| to_failure(&error))?;

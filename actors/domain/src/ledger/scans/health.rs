@@ -70,6 +70,12 @@ impl Scanner {
         self.installation.as_ref()?.heartbeat
     }
 
+    /// Returns the time of the latest heartbeat, and the time up to which it reported all records as delivered.
+    #[doc(hidden)]
+    pub fn heartbeat_times(&self) -> Option<(Timestamp, Option<Timestamp>)> {
+        self.heartbeat().map(|last| (last.at, last.delivered_until))
+    }
+
     /// Returns the time up to which the gateway has delivered all records, or `None` if it has never reported that
     /// time. A positive scanner offset is subtracted, to align the time with the lane's other devices.
     pub(super) fn delivered_until(&self) -> Option<Timestamp> {

@@ -37,6 +37,7 @@ impl SteppedFolder {
                 cluster_id: "stepped".to_owned(),
                 last_scan_at_ms: Some(1),
                 restored_until_ms: None,
+                delivery_lag: None,
                 sensors: Vec::new(),
             };
             let mut folder = Folder::new(Journal::open(&settings.state_dir, &scanner.name, 0)?);

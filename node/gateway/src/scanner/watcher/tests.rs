@@ -1,6 +1,7 @@
 mod device_health;
 mod file_servers;
 mod recognition;
+mod standby;
 mod tables;
 
 use std::fs;
@@ -39,6 +40,7 @@ impl Fixture {
             cluster_id: "first".to_owned(),
             last_scan_at_ms: Some(10),
             restored_until_ms: None,
+            delivery_lag: None,
             sensors: Vec::new(),
         };
         folder.journal.bind_to_cluster(&registration).unwrap();

@@ -18,10 +18,19 @@ impl Store {
     /// # Errors
     /// Fails if there is no backup, or the newest backup's record is corrupt.
     pub async fn newest_backup_of(&self, data_dir: &Path) -> anyhow::Result<BackupRecord> {
+        self.newest_backup(data_dir, true).await
+    }
+
+    /// Like [`Self::newest_backup_of`]. Without `prefers_own`, it does not matter which node made the backup.
+    #[doc(hidden)]
+    pub async fn newest_backup(&self, data_dir: &Path, prefers_own: bool) -> anyhow::Result<BackupRecord> {
         let (cluster, node) = read_owner(data_dir)?;
         let catalog = self.catalog(&cluster.to_string()).await?;
         catalog.check_newest(&self.url)?;
-        let newest = catalog.backups.into_iter().max_by_key(|backup| backup.node == node.0);
+        let newest = catalog
+            .backups
+            .into_iter()
+            .max_by_key(|backup| prefers_own && backup.node == node.0);
         newest.with_context(|| {
             format!(
                 "--from: {} holds no backup of cluster {cluster}; run `portcullis cluster backup`",
