@@ -116,10 +116,7 @@ pub fn train(images: &[Image], seed: u64, progress: &dyn Fn(u64, u64)) -> Result
         .iter()
         .filter_map(|image| LabelledImage::from_view(image, image.above.as_ref()))
         .collect();
-    let (side_baselines, top_baselines) = (
-        GoodsBaselines::from_images(&side_views),
-        GoodsBaselines::from_images(&top_views),
-    );
+    let (side_baseline, top_baseline) = (goods_baseline(&side_views), goods_baseline(&top_views));
     let (mut side_methods, mut top_methods) = (Vec::new(), Vec::new());
     for (done, method) in trainable.into_iter().enumerate() {
         let params = BoostingParams {
@@ -138,7 +135,7 @@ pub fn train(images: &[Image], seed: u64, progress: &dyn Fn(u64, u64)) -> Result
             .copied()
             .filter(|view| view.is_example_for(method))
             .collect();
-        let (tuning, boosted) = tune_and_fit(&examples, &side_baselines, &params);
+        let (tuning, boosted) = tune_and_fit(&examples, &side_baseline, &params);
         let (bias, trees) = boosted.quantise(tuning.calibration);
         // Divide by the training set's prior odds to get a likelihood ratio, then weight it by this method's share of
         // its family.
@@ -159,7 +156,7 @@ pub fn train(images: &[Image], seed: u64, progress: &dyn Fn(u64, u64)) -> Result
             bias + (MILLI_DECIBANS_PER_NAT * libm::log(share / odds)).round() as i32,
             trees,
         ));
-        let side_log_odds = out_of_fold_log_odds(&examples, &side_baselines, &params, tuning);
+        let side_log_odds = out_of_fold_log_odds(&examples, &params, tuning);
         let with_top_view: Vec<LabelledImage<'_>> = examples
             .iter()
             .zip(side_log_odds)
@@ -173,7 +170,7 @@ pub fn train(images: &[Image], seed: u64, progress: &dyn Fn(u64, u64)) -> Result
             })
             .collect();
         if with_top_view.iter().filter(|view| view.concealment.is_some()).count() >= IMAGES_MIN {
-            let (tuning, boosted) = tune_and_fit(&with_top_view, &top_baselines, &params);
+            let (tuning, boosted) = tune_and_fit(&with_top_view, &top_baseline, &params);
             let (bias, trees) = boosted.quantise(tuning.calibration);
             top_methods.push(concealment(bias, trees));
         }
@@ -183,11 +180,11 @@ pub fn train(images: &[Image], seed: u64, progress: &dyn Fn(u64, u64)) -> Result
         name: format!("{} images of simulated lanes, seed {seed}", images.len()),
         side: ViewParameters {
             // The typical appearance of compliant goods.
-            customary: side_baselines.all,
+            customary: side_baseline,
             ways: side_methods,
         },
         above: ViewParameters {
-            customary: top_baselines.all,
+            customary: top_baseline,
             ways: top_methods,
         },
     })
@@ -252,20 +249,16 @@ impl<'a> LabelledImage<'a> {
     }
 }
 
-/// Appearance statistics of compliant goods, from the training split alone and from all images.
-struct GoodsBaselines {
-    training: GoodsBaseline,
-    all: GoodsBaseline,
-}
-
-impl GoodsBaselines {
-    fn from_images(images: &[LabelledImage<'_>]) -> Self {
-        let training: Vec<LabelledImage<'_>> = select_by_index(images, |index| index % VALIDATION_STRIDE > 0);
-        Self {
-            training: goods_baseline(&training),
-            all: goods_baseline(images),
-        }
-    }
+/// Returns the training table and the held-out table. Both compare goods with a baseline of the training images alone,
+/// because an image that is part of the baseline looks more typical than a new one would.
+fn split_tables(images: &[LabelledImage<'_>], is_held_out: impl Fn(usize) -> bool) -> (FeatureTable, FeatureTable) {
+    let training = select_by_index(images, |index| !is_held_out(index));
+    let held_out = select_by_index(images, is_held_out);
+    let baseline = goods_baseline(&training);
+    (
+        FeatureTable::from_images(&training, &baseline),
+        FeatureTable::from_images(&held_out, &baseline),
+    )
 }
 
 fn select_by_index<'a>(views: &[LabelledImage<'a>], predicate: impl Fn(usize) -> bool) -> Vec<LabelledImage<'a>> {
@@ -276,22 +269,16 @@ fn select_by_index<'a>(views: &[LabelledImage<'a>], predicate: impl Fn(usize) ->
         .collect()
 }
 
+/// Tunes on a validation split, then fits on all `images`. Only that final fit uses `model_baseline`.
 fn tune_and_fit(
     images: &[LabelledImage<'_>],
-    baselines: &GoodsBaselines,
+    model_baseline: &GoodsBaseline,
     params: &BoostingParams,
 ) -> (Tuning, BoostedTrees) {
-    let training = FeatureTable::from_images(
-        &select_by_index(images, |index| index % VALIDATION_STRIDE > 0),
-        &baselines.training,
-    );
-    let validation = FeatureTable::from_images(
-        &select_by_index(images, |index| index % VALIDATION_STRIDE == 0),
-        &baselines.training,
-    );
+    let (training, validation) = split_tables(images, |index| index.is_multiple_of(VALIDATION_STRIDE));
     let tuning = boosting::tune(training.rows(), validation.rows(), params, &|_| ());
     let boosted = fit(
-        FeatureTable::from_images(images, &baselines.all).rows(),
+        FeatureTable::from_images(images, model_baseline).rows(),
         tuning.trees,
         params,
         |_, _| true,
@@ -301,17 +288,11 @@ fn tune_and_fit(
 
 /// Returns each image's natural log-odds by two-fold cross-fitting, because in-sample predictions would be
 /// overconfident.
-fn out_of_fold_log_odds(
-    images: &[LabelledImage<'_>],
-    baselines: &GoodsBaselines,
-    params: &BoostingParams,
-    tuning: Tuning,
-) -> Vec<f64> {
+fn out_of_fold_log_odds(images: &[LabelledImage<'_>], params: &BoostingParams, tuning: Tuning) -> Vec<f64> {
     let mut log_odds = vec![0.0; images.len()];
     for half in 0..2 {
-        let training = FeatureTable::from_images(&select_by_index(images, |index| index % 2 != half), &baselines.all);
+        let (training, held_out) = split_tables(images, |index| index % 2 == half);
         let boosted = fit(training.rows(), tuning.trees, params, |_, _| true);
-        let held_out = FeatureTable::from_images(&select_by_index(images, |index| index % 2 == half), &baselines.all);
         for (row, log_odds) in log_odds.iter_mut().skip(half).step_by(2).enumerate() {
             let trees = boosted
                 .trees
@@ -417,4 +398,53 @@ fn trait_statistics(samples: &[[f64; LOAD_TRAIT_COUNT]], prior: &TraitStats) -> 
         *spread = libm::sqrt(variance).max(STD_DEV_MIN).round() as i32;
     }
     stats
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::lanes::{self, SampleSpec};
+
+    const HELD_OUT_IMAGE: usize = 0;
+    const TRAINING_IMAGE: usize = 1;
+
+    /// Returns the training and validation matrices of twelve compliant loads of one HS chapter. The load at `outlier`
+    /// looks unlike the others.
+    fn matrices(template: &Image, outlier: Option<usize>) -> (Matrix, Matrix) {
+        let load = |index: usize| {
+            let value = if outlier == Some(index) {
+                5.0
+            } else {
+                0.1 * index as f64
+            };
+            let mut image = template.clone();
+            image.hiding = None;
+            image.side.traits = Some([value; LOAD_TRAIT_COUNT]);
+            image.side.chapters = vec![(9, 1.0)];
+            image
+        };
+        let images: Vec<Image> = (0..12).map(load).collect();
+        let views: Vec<LabelledImage<'_>> = images
+            .iter()
+            .filter_map(|image| LabelledImage::from_view(image, Some(&image.side)))
+            .collect();
+        let (training, validation) = split_tables(&views, |index| index.is_multiple_of(VALIDATION_STRIDE));
+        (training.matrix, validation.matrix)
+    }
+
+    #[test]
+    fn only_training_images_enter_the_baseline_of_a_split() {
+        let template = lanes::images(SampleSpec::new(4, 1), &|_, _| ()).unwrap().remove(0);
+        let (training, validation) = matrices(&template, None);
+
+        let (same_training, changed_validation) = matrices(&template, Some(HELD_OUT_IMAGE));
+        assert_eq!(same_training, training);
+        assert_ne!(changed_validation, validation);
+        for (changed, original) in changed_validation.iter().zip(&validation) {
+            assert_eq!(changed[1..], original[1..], "another held-out image changed");
+        }
+
+        let (_, shifted_validation) = matrices(&template, Some(TRAINING_IMAGE));
+        assert_ne!(shifted_validation, validation);
+    }
 }
