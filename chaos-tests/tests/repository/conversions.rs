@@ -42,6 +42,7 @@ const EXCEPTIONS: &[(&str, &str, &str)] = &[
     ("services/privacy.rs", "encode_party", "converts the server's `NamedParty`"),
     ("services/privacy.rs", "encode_trader", "converts portcullis-personal's `Trader`"),
     ("services/privacy/requests.rs", "encode_record", "converts portcullis-personal's `Record`"),
+    ("services/reading_room/references.rs", "encode_references", "converts portcullis-search's `Relation`"),
     ("services/readings.rs", "split_into_messages", "splits readings that wire encodes into messages of limited size"),
     ("services/request.rs", "decode_consistency", "converts to portcullis-consensus's `Consistency`"),
     ("services/rules.rs", "tally_case", "evaluates a rule and accumulates the back-test in the response"),

@@ -105,9 +105,9 @@ fn side_view_candidate(case: pb::Inspection, reason: String) -> Option<Candidate
 }
 
 /// Collects the scans to compare with, in this order: the chosen case, the same container, the same bill, the same
-/// goods, then visually similar scans.
-async fn load_candidates(api: &ApiClient, frame: &Frame, inspection: u64) -> Result<Vec<Candidate>, Status> {
-    let mut candidates = Vec::new();
+/// goods, the same shipper, then visually similar scans. The flag is true if the shipper's loads could not be searched.
+async fn load_candidates(api: &ApiClient, frame: &Frame, inspection: u64) -> Result<(Vec<Candidate>, bool), Status> {
+    let (mut candidates, mut lacks_shipper) = (Vec::new(), false);
     if let Some(number) = chosen_inspection(frame)? {
         let found = side_view_candidate(load_case(api, number).await?, say!("compare-chosen"));
         candidates.push(found.ok_or_else(|| Status::not_found(say!("no-scan")))?);
@@ -117,13 +117,9 @@ async fn load_candidates(api: &ApiClient, frame: &Frame, inspection: u64) -> Res
             inspection,
             consistency: READ_AFTER_WRITE,
         };
-        for item in api
-            .reading_room()
-            .list_reference_images(request)
-            .await?
-            .into_inner()
-            .images
-        {
+        let response = api.reading_room().list_reference_images(request).await?.into_inner();
+        lacks_shipper = response.shipper_unavailable;
+        for item in response.images {
             let is_empty = item
                 .inspection
                 .iter()
@@ -132,6 +128,8 @@ async fn load_candidates(api: &ApiClient, frame: &Frame, inspection: u64) -> Res
             let reason = match item.relation() {
                 Relation::SameContainer => say!("compare-same-container"),
                 Relation::SameBill => say!("compare-same-bill"),
+                Relation::SameShipper => say!("compare-same-shipper"),
+                Relation::LooksAlike => say!("compare-looks-alike"),
                 _ if is_empty => say!("compare-empty"),
                 _ => say!("compare-same-heading"),
             };
@@ -158,13 +156,13 @@ async fn load_candidates(api: &ApiClient, frame: &Frame, inspection: u64) -> Res
     }
     let mut seen = std::collections::BTreeSet::new();
     candidates.retain(|item| seen.insert(item.image.digest.to_vec()));
-    Ok(candidates)
+    Ok((candidates, lacks_shipper))
 }
 
 /// Renders the thumbnails below the viewer. Without JavaScript, each links to its image.
 pub(crate) async fn candidate_thumbnails(api: ApiClient, frame: Frame, Path(inspection): Path<u64>) -> Response {
-    let candidates = match Box::pin(load_candidates(&api, &frame, inspection)).await {
-        Ok(candidates) => candidates,
+    let (candidates, lacks_shipper) = match Box::pin(load_candidates(&api, &frame, inspection)).await {
+        Ok(found) => found,
         Err(status) => return refusal_page(&status, &format!("/case/{inspection}")),
     };
     let content = html! {
@@ -181,6 +179,7 @@ pub(crate) async fn candidate_thumbnails(api: ApiClient, frame: Frame, Path(insp
                     }
                 }
             }
+            @if lacks_shipper { li.m { (say!("compare-shipper-unavailable")) } }
             li.m.left-out hidden { (say!("compare-left-out")) }
         }
     };

@@ -104,6 +104,13 @@ pub(crate) fn heading(case: &pb::Inspection, scans: &[MarkedScan<'_>]) -> Markup
     }
 }
 
+fn is_odd_load(finding: &pb::Finding) -> bool {
+    finding
+        .facts
+        .as_ref()
+        .is_some_and(|facts| facts.id == "shipment-odd-load")
+}
+
 /// Renders the declared goods and the findings of the image analysis.
 pub(crate) fn goods_and_findings(case: &pb::Inspection, scans: &[MarkedScan<'_>]) -> Markup {
     let undeclared = pb::Manifest::default();
@@ -121,6 +128,9 @@ pub(crate) fn goods_and_findings(case: &pb::Inspection, scans: &[MarkedScan<'_>]
         section.load {
             header { h2 { (say!("declared-goods")) } @if let Some(grams) = manifest.gross_mass_g { span { (kilograms(grams)) } } }
             @if manifest.empty { p { b { (say!("declared-empty")) } } } @else if manifest.goods.is_empty() { p.m { (say!("no-goods")) } }
+            @for finding in case.findings.iter().filter(|finding| is_odd_load(finding)) {
+                p.caution { (verdict::finding(finding)) }
+            }
             @if manifest.goods.iter().any(|item| item.dangerous_goods.is_some()) { dl.facts { (declaration::dangerous_goods(case)) } }
             ul {
                 @for item in &manifest.goods {

@@ -55,7 +55,7 @@ fn checksum(bytes: &[u8]) -> [u8; 8] {
     all.fold(0xcbf2_9ce4_8422_2325, mix).to_le_bytes()
 }
 
-fn encode(value: &impl Canonical) -> Vec<u8> {
+pub(crate) fn encode(value: &impl Canonical) -> Vec<u8> {
     with_checksum(codec::to_bytes(value))
 }
 

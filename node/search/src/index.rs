@@ -14,7 +14,7 @@ use crate::write::{self, Cursor};
 
 /// Raise this when the schema, the terms, the encoding of an inspection or its fact row changes. An index of another format is
 /// rebuilt.
-const FORMAT: i32 = 12;
+const FORMAT: i32 = 13;
 const FILE: &str = "inspections.sqlite";
 /// An inspection has a little over 2 kB, so pages of 4 kB would stay half empty.
 const PAGE_BYTES: u32 = 8192;
@@ -25,7 +25,7 @@ const VFS: &str = "unix-excl";
 /// `hour` stores the first and last inspection announced in each hour, which maps a date range to a range of row IDs.
 /// In `terms`, search prefixes of 3 to 5 characters match most rows, so they have their own posting lists. For a longer
 /// prefix, FTS5 merges the lists of all matching terms in memory on each query. `fact`, `event` and `shadow` are the
-/// reporting tables.
+/// reporting tables. `image` and `load_node` serve the search for reference images.
 ///
 /// Only recent inspections change, so ordinary merges soon drop their old terms. With `deletemerge`, FTS5 would merge
 /// again after nearly every batch.
@@ -40,6 +40,9 @@ const SCHEMA: &str = "
     CREATE INDEX active ON fact (active_ms);
     CREATE TABLE event (entry INTEGER PRIMARY KEY, record BLOB NOT NULL);
     CREATE TABLE shadow (policy BLOB, no INTEGER, record BLOB NOT NULL, PRIMARY KEY (policy, no)) WITHOUT ROWID;
+    CREATE TABLE image (no INTEGER PRIMARY KEY, equipment TEXT NOT NULL, record BLOB NOT NULL);
+    CREATE INDEX image_by_equipment ON image (equipment);
+    CREATE TABLE load_node (id INTEGER PRIMARY KEY, record BLOB NOT NULL);
     CREATE VIRTUAL TABLE terms USING fts5 (
         goods, codes, content = '', contentless_delete = 1, prefix = '3 4 5', tokenize = 'unicode61 remove_diacritics 2'
     );

@@ -11,15 +11,20 @@
 //! | `write` | applies log entries |
 //! | `read` | queries |
 //! | `facts`, `source` | write and read the reporting tables |
+//! | `images`, `load_tree` | list the X-ray images, and find similar loads |
+//! | `references` | chooses the images to compare a scan with |
 //! | `record` | serialises inspections |
 //! | `terms` | converts inspections and queries to full-text terms |
 
 mod compat;
 mod error;
 mod facts;
+mod images;
 mod index;
+mod load_tree;
 mod read;
 mod record;
+mod references;
 mod source;
 mod terms;
 mod write;
@@ -27,4 +32,6 @@ mod write;
 pub use error::Error;
 pub use index::Index;
 pub use read::Reader;
+#[doc(hidden)]
+pub use references::Relation;
 pub use write::Cursor;

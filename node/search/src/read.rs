@@ -157,6 +157,15 @@ impl Reader<'_> {
         })
     }
 
+    pub(crate) fn inspection(&self, no: InspectionNo) -> Result<Option<Inspection>, Error> {
+        let (select, mut found) = ("SELECT record FROM inspection WHERE no = ?", None);
+        self.visit_rows(select, [saturating_i64(no.0)], |case| {
+            found = Some(case);
+            false
+        })?;
+        Ok(found)
+    }
+
     /// Visits the selected records until `visit` returns false.
     fn visit_rows(
         &self,

@@ -3,11 +3,12 @@
 
 use std::collections::BTreeSet;
 
-use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::TerminalId;
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::routing::{BillNo, Routing, VesselCall, search_key};
 use portcullis_domain::search::{Disposition, Query, officers, threats};
+
+use crate::images::has_image;
 
 /// Shorter words match whole words only, because a prefix query would have to merge a large part of the index.
 const MIN_PREFIX_CHARS: usize = 3;
@@ -35,11 +36,7 @@ impl Terms {
         codes.extend(case.targeting.examination_has_finds().map(|_| EXAMINED.to_owned()));
         let is_reviewed = case.image_reviews.iter().any(|review| review.outcome.is_some());
         codes.extend(is_reviewed.then(|| REVIEWED.to_owned()));
-        let is_imaged = case
-            .evidence
-            .iter()
-            .any(|value| value.evidence.modality == Modality::Radiography);
-        codes.extend(is_imaged.then(|| IMAGED.to_owned()));
+        codes.extend(has_image(case).then(|| IMAGED.to_owned()));
         codes.push(terminal_term(&case.terminal));
         let routing = case.routing();
         codes.extend(routing.direction.map(|value| term(DIRECTION, value.as_str())));

@@ -1,7 +1,7 @@
 //! Applies decision log entries to the index.
 
-use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
 
 use portcullis_domain::codec;
 use portcullis_domain::event::{Event, Leaf};
@@ -11,7 +11,7 @@ use rusqlite::{Connection, OptionalExtension as _};
 
 use crate::error::Error;
 use crate::terms::Terms;
-use crate::{facts, record};
+use crate::{facts, images, record};
 
 /// The resolution of the table `hour`.
 pub(crate) const HOUR_MS: i64 = 3_600_000;
@@ -66,6 +66,8 @@ pub(crate) fn append(db: &mut Connection, entries: &[(u64, impl AsRef<[u8]>)]) -
 #[derive(Default)]
 struct WriteBuffer {
     rows: BTreeMap<InspectionNo, (TrackedInspection, Option<Terms>)>,
+    /// The inspections whose raw readings were deleted without being archived.
+    deleted: BTreeSet<InspectionNo>,
     bytes: usize,
 }
 
@@ -77,6 +79,14 @@ impl WriteBuffer {
             return Ok(());
         }
         facts::store_event(db, entry, &leaf)?;
+        if let Event::ReadingsDeleted {
+            inspections,
+            archived: false,
+            ..
+        } = &leaf.event
+        {
+            self.deleted.extend(inspections);
+        }
         let subjects = leaf.event.subjects().inspections;
         for (no, leaf) in subjects.iter().zip(std::iter::repeat_n(leaf, subjects.len())) {
             if let Some(case) = self.load(db, *no)? {
@@ -119,6 +129,7 @@ impl WriteBuffer {
                 i64::try_from(case.announced_at.0).unwrap_or(i64::MAX),
             );
             replace_inspection.execute((no, announced, case.conclusion.is_some(), record::encode(case)))?;
+            images::store(db, case, self.deleted.contains(&case.no))?;
             if indexed_terms.is_none() {
                 upsert_hour.execute((announced / HOUR_MS, no))?;
             }

@@ -79,9 +79,9 @@ impl Audience {
         match event {
             _ if self == Self::Customs => Disclosure::Whole,
             E::Disputed { findings, .. } | E::AnnouncedAgain { findings, .. }
-                if findings
-                    .iter()
-                    .any(|finding| finding.code == portcullis_domain::finding::FindingCode::ReleaseInDoubt) =>
+                if findings.iter().any(|finding| {
+                    finding.code == portcullis_domain::finding::FindingCode::ReleaseInDoubt || finding.marks_odd_load()
+                }) =>
             {
                 event
                     .clearance_change()
@@ -321,6 +321,19 @@ mod tests {
             assert_eq!(encoded.event, Some(encode_event(EntryNo(3), &leaf)), "default audience");
         }
         encoded
+    }
+
+    #[test]
+    fn logistics_does_not_learn_that_a_load_looks_odd() {
+        use portcullis_domain::finding::{Finding, FindingCode};
+        let detail = portcullis_domain::detail!("shipment-odd-load", others = 2_u32, total = 3_u32);
+        let event = Event::AnnouncedAgain {
+            inspection: portcullis_domain::id::InspectionNo(9),
+            equipment: samples::equipment(),
+            findings: vec![Finding::typed(FindingCode::GoodsMismatch, "image", detail)],
+        };
+        assert_eq!(Audience::Logistics.disclosure(&event), Disclosure::Withheld);
+        assert_eq!(Audience::Customs.disclosure(&event), Disclosure::Whole);
     }
 
     #[test]

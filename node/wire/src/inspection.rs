@@ -150,6 +150,7 @@ pub fn encode_inspection_for(
     let is_visible = |finding: &&Finding| match finding.code {
         FindingCode::HiddenInExercise => false,
         FindingCode::ReleaseInDoubt => audience == Audience::Customs,
+        _ if finding.marks_odd_load() => audience == Audience::Customs,
         FindingCode::Simulated => exercise.is_some(),
         _ => true,
     };

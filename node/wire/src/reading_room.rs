@@ -14,6 +14,7 @@ use crate::inspection::encode_evidence;
 use crate::inspection::image_reviews::encode_reading;
 use crate::invalid::{self, InvalidField, Within as _};
 use crate::scan::encode_scan;
+use crate::vocabulary::encode_finding;
 
 /// An analyst's remark and the comments on each image mark are stored as one note, in that order, separated by this
 /// form feed. The note is plain text, so that the erasure of personal data can search it and auditors can read it in an
@@ -72,19 +73,21 @@ pub fn decode_analyst(field: &str, name: &str) -> Result<Principal, InvalidField
     invalid::parse(field, name.trim())
 }
 
-/// Encodes an image analyst's view of an inspection: the declared goods and `images`, but no stage, verdict or
-/// selection.
+/// Encodes an image analyst's view of an inspection: the declared goods, `images` and any finding that the load looks
+/// unlike its shipment, but no stage, verdict or selection.
 pub fn encode_analyst_view(case: &Inspection, images: &[&RecordedEvidence]) -> pb::Inspection {
     let scans = case
         .scans
         .iter()
         .filter(|recorded| images.iter().any(|image| image.pass == recorded.pass));
+    let odd_load_findings = case.findings.iter().filter(|finding| finding.marks_odd_load());
     pb::Inspection {
         number: case.no.0,
         equipment_id: case.equipment.to_string(),
         terminal: case.terminal.to_string(),
         announced_at_ms: case.announced_at.0,
         manifest: Some(encode_manifest(&case.manifest, false)),
+        findings: Vec::from_iter(odd_load_findings.map(encode_finding)),
         evidence: Vec::from_iter(
             images
                 .iter()

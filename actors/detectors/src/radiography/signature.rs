@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use portcullis_domain::appearance::{Appearance, COMPONENTS};
 use portcullis_domain::detail;
 use portcullis_domain::finding::{Finding, FindingCode};
 
@@ -9,7 +10,7 @@ use super::anomaly::field::{Field, quantile};
 use super::anomaly::scene::Scene;
 
 /// Number of components in a signature.
-pub const SIGNATURE_COMPONENTS: usize = 24;
+pub const SIGNATURE_COMPONENTS: usize = COMPONENTS;
 
 /// Typical spread of a component across all kinds of goods, in quantisation steps.
 const QUANTIZED_SPREAD: f32 = 24.0;
@@ -132,12 +133,7 @@ impl LoadSignature {
 
     /// Parses the signature recorded in a scan's findings, if any.
     pub fn from_findings<'a>(findings: impl IntoIterator<Item = &'a Finding>) -> Option<Self> {
-        let hex = findings.into_iter().find_map(Finding::load_signature)?;
-        let mut bytes = [0; SIGNATURE_COMPONENTS];
-        for (at, byte) in bytes.iter_mut().enumerate() {
-            *byte = u8::from_str_radix(hex.get(2 * at..2 * at + 2)?, 16).ok()?;
-        }
-        Some(Self(bytes))
+        Appearance::from_findings(findings).map(|appearance| Self(appearance.0))
     }
 
     /// Encodes the signature as a finding.
@@ -151,7 +147,7 @@ impl LoadSignature {
 
     /// Returns the similarity of two loads: 1,000 for equal signatures, about 350 for unrelated goods.
     pub fn similarity_permille(&self, other: &Self) -> u32 {
-        let distance: f32 = self.0.iter().zip(other.0).map(|(a, b)| f32::from(a.abs_diff(b))).sum();
+        let distance = Appearance(self.0).distance(&Appearance(other.0)) as f32;
         (1_000.0 * libm::expf(-distance / (QUANTIZED_SPREAD * SIGNATURE_COMPONENTS as f32))).round() as u32
     }
 }

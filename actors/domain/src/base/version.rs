@@ -148,7 +148,7 @@ rules! {
     V7 TrialLanesSatisfyNothing "Beside an enforcing lane, an observe-only lane is never advised, and binds only through radiation or a person's verdict.",
     V7 DoubtsSuspendReleases "A report or scan that casts doubt on a release suspends it, also if it was refused or belongs to the previous visit.",
     V7 GoodsTextIsRead "Rules use the goods and codes that a description names, without its stock phrases. Descriptions can be longer.",
-    V7 BillsSpanContainers "A bill's mass limits its containers, and its goods and parties count for every container that could hold them.",
+    V7 BillsSpanContainers "A bill's mass limits its containers, its goods and parties count for every container that could hold them, and their loads are compared.",
     V7 IndicatorsRankCargo "Published risk indicators rank containers without a trained model, and a choice among equal scores is a draw.",
     V7 ListsOrderScans "A list of container numbers orders scans, before or after their documents.",
     V7 OrdinaryExitsEndVisits "While all lanes only observe, an exit without a suspicion raises no alarm and ends the visit.",

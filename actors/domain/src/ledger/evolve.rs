@@ -150,6 +150,7 @@ impl Ledger {
             self.register_bills(no);
         }
         self.add_up_bill_masses(no);
+        self.track_appearance(position, no);
         if let Some((terminal, equipment)) = hold_to_deliver {
             self.expect_delivery(position, &terminal, equipment);
         }

@@ -14,6 +14,7 @@ mod deliveries;
 mod ended;
 mod exits;
 mod goods_text;
+mod odd_loads;
 mod permits;
 mod releases;
 mod screening;
@@ -62,11 +63,13 @@ pub(super) struct Reconciliation {
     pub(super) releases: releases::Releases,
     /// Included in snapshots from cluster version 7.
     pub(super) bills: bills::Bills,
+    /// Included in snapshots from cluster version 7.
+    pub(super) shipment_loads: odd_loads::ShipmentLoads,
     /// Empty between commands.
     pub(super) doubt_changes: Vector<(InspectionNo, DoubtChange)>,
 }
 
-canonical!(struct Reconciliation { accepted_blockers, discharged_calls, permits, withdrawals, deliveries } besides { releases, bills, doubt_changes });
+canonical!(struct Reconciliation { accepted_blockers, discharged_calls, permits, withdrawals, deliveries } besides { releases, bills, shipment_loads, doubt_changes });
 
 /// The caller and output buffer of the request being applied.
 pub(super) struct RequestContext<'a> {

@@ -57,6 +57,7 @@ impl Ledger {
             ("request_ids", self.tombstones.len()),
             ("responses", self.response_cache.len()),
             ("scans", self.scans.slot_count()),
+            ("shipment_loads", self.reconciliation.shipment_loads.entry_count()),
         ]
     }
 
@@ -242,6 +243,7 @@ impl Ledger {
         }
         if self.is_rule_active(Rule::BillsSpanContainers) {
             self.reconciliation.bills.put(out.part("bills"));
+            self.reconciliation.shipment_loads.put(out.part("shipment_loads"));
         }
         if self.is_rule_active(Rule::HistoryIsCompressed) {
             self.history.dictionaries.put(out.part("ended_visits"));
@@ -478,6 +480,7 @@ impl Canonical for Ledger {
         if ledger.is_rule_active(Rule::BillsSpanContainers) {
             ledger.reconciliation.bills = Canonical::take(reader)?;
             ledger.reconciliation.bills.rebuild_visit_index();
+            ledger.reconciliation.shipment_loads = Canonical::take(reader)?;
         }
         if ledger.is_rule_active(Rule::HistoryIsCompressed) {
             ledger.history.dictionaries = Canonical::take(reader)?;

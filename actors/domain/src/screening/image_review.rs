@@ -88,7 +88,8 @@ pub enum ReviewGround {
     Rule(RuleNo),
     /// The image was randomly sampled.
     Random,
-    /// The image was cleared before the goods were declared.
+    /// The image was cleared before the goods were declared or, from cluster version 7, it looks unlike the other loads
+    /// of its shipment that are declared with those goods.
     Declared,
     /// The image was moved from the given inspection, where it was under review or not cleared.
     Reassigned(InspectionNo),

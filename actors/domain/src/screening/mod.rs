@@ -2,6 +2,8 @@
 
 pub(crate) mod adjudication;
 pub mod air;
+#[doc(hidden)]
+pub mod appearance;
 pub mod approval;
 pub mod casework;
 pub(crate) mod chart_key;

@@ -16,3 +16,5 @@ layout-container-mass-is-tare = the containers' masses look like their tares, so
 layout-container-mass-is-total = every container repeats the bill's { $goods_kg } kg, so they are counted once
 bill-overdue = document { $reference } at { $terminal } is not screened, because no container is known for its bill { $bill }; have the sender check that number, or ask the carrier for the manifest; bills overdue: { $total }
 bill-cargo-may-be-elsewhere = the goods of document { $reference } may be in another container of bill { $bill }, so check whether this container's own goods explain its measurements
+shipment-odd-load = the load looks unlike { $others } of the { $total } scanned containers of its shipment that are declared with the same goods
+late-odd-load = a comparison that shows its load to be unlike the rest of its shipment

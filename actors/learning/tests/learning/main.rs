@@ -9,6 +9,7 @@ mod public_declarations;
 mod real_scans;
 mod recorded_files;
 mod risk;
+mod shipments;
 mod site_images;
 mod spreadsheets;
 mod structures;

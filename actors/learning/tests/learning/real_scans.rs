@@ -27,13 +27,18 @@ const SHIPMENT_COUNTER_GAP: u32 = 16;
 /// Mass attenuation coefficient at 6 MV, in cm²/g.
 const ATTENUATION: f64 = 0.035;
 
-struct RealScan {
-    strips: Vec<ImageStrip>,
-    manifest: Manifest,
+pub(crate) struct RealScan {
+    pub(crate) strips: Vec<ImageStrip>,
+    pub(crate) manifest: Manifest,
 }
 
 /// Loads the held-out scans from the named sets.
 fn load_held_out(sets: &[&str]) -> Option<Vec<RealScan>> {
+    load_scans(sets, 3)
+}
+
+/// Loads the scans of every `shipment_step`th shipment from the named sets, sorted by file name.
+pub(crate) fn load_scans(sets: &[&str], shipment_step: u32) -> Option<Vec<RealScan>> {
     let folder = std::env::var_os("PORTCULLIS_TEST_DATA").map(|root| PathBuf::from(root).join("scans"));
     let Some(folder) = folder.filter(|folder| folder.join("labels.csv").exists()) else {
         portcullis_test_support::Missing::OutsideData.skip("scans/labels.csv");
@@ -48,7 +53,7 @@ fn load_held_out(sets: &[&str]) -> Option<Vec<RealScan>> {
         let counter = u32::from_str_radix(&name[name.len() - 6..], 16).unwrap();
         shipment +=
             u32::from(std::mem::replace(&mut previous_counter, counter).abs_diff(counter) > SHIPMENT_COUNTER_GAP);
-        shipment.is_multiple_of(3) && sets.contains(&row["set"].as_str())
+        shipment.is_multiple_of(shipment_step) && sets.contains(&row["set"].as_str())
     });
     let read = |row: &BTreeMap<String, String>| {
         let geometry = Geometry {
@@ -96,7 +101,7 @@ impl Trial {
 }
 
 /// Prints the share of true outcomes with its confidence interval, and returns the share.
-fn report_rate(name: &str, outcomes: impl Iterator<Item = bool>) -> f64 {
+pub(crate) fn report_rate(name: &str, outcomes: impl Iterator<Item = bool>) -> f64 {
     let (count, total) = outcomes.fold((0, 0), |(count, total), hit| (count + u64::from(hit), total + 1));
     let Estimate { value, low, high } = Estimate::from_counts(count, total);
     eprintln!(

@@ -200,13 +200,13 @@ impl ReadingRoomService for GrpcServices {
         let LedgerRead { view, read_point } = self.core.read_ledger(request.consistency, &rpc).await?;
         let terminals = permissions::reference_terminals(&self.core, &view.ledger, &rpc.caller, request.inspection)?;
         let case = find_inspection(&self.core, &view, request.inspection).await?;
-        let images = references::list(&self.queries, case, terminals).await?;
+        let found = references::list(&self.queries, case, terminals).await?;
         self.access_log
             .record_routine_access(&rpc.caller, "list", request.inspection, "reference images".to_owned())
             .await?;
         Ok(Response::new(pb::ListReferenceImagesResponse {
-            images,
             read_point: Some(read_point),
+            ..found
         }))
     }
 }

@@ -155,6 +155,7 @@ impl Ledger {
         self.reconciliation.accepted_blockers.remove(&no);
         self.reconciliation.releases.end_visit(no);
         self.reconciliation.bills.end_visit(no, self.now);
+        self.reconciliation.shipment_loads.end_visit(no, self.now);
         self.closed_count += u64::from(count_as_closed);
         self.response_expiry_queue
             .extend(requests.iter().map(|key| (self.now, *key)));

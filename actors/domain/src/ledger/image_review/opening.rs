@@ -238,6 +238,32 @@ impl Ledger {
         self.image_reviews.to_open.extend(review_to_open);
     }
 
+    /// Queues a review of an image that looks unlike its shipment. None is needed if an analyst has already objected to
+    /// the image, or if it still waits for its first analyst, who will see the finding.
+    pub(in crate::ledger) fn queue_odd_load_review(&mut self, case: &Inspection, image: Image) {
+        let is_unseen = self.image_reviews.reviews_of(case.no).any(|open| {
+            open.review.task.image == image.key
+                && open.review.task.ground != ReviewGround::DriveOn
+                && open.holder.is_none()
+                && open.review.all_readings().next().is_none()
+        });
+        let is_objected_to = case
+            .image_reviews
+            .iter()
+            .any(|review| review.task.image == image.key && review.is_adverse());
+        let is_queued = self
+            .image_reviews
+            .to_open
+            .iter()
+            .any(|(no, _, task)| *no == case.no && task.image == image.key);
+        if !is_unseen && !is_objected_to && !is_queued {
+            let task = review_task(Some(&case.terminal), image, ReviewGround::Declared, Vec::new());
+            self.image_reviews
+                .to_open
+                .push_back((case.no, case.equipment.clone(), task));
+        }
+    }
+
     /// Extends a suspicious verdict to the other containers in the same scan, if the scan does not record which
     /// container is which.
     pub(super) fn propagate_suspicion(&mut self, position: LogPosition, open: &OpenReview) {

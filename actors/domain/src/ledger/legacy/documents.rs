@@ -25,7 +25,8 @@ use crate::screening::gate::needs_review;
 use crate::screening::inspection::{Inspection, Stage};
 
 impl Ledger {
-    /// Before version 7, a bill has no register, cargo or mass of its own, and every declared mass is accepted.
+    /// Before version 7, a bill has no register, cargo or mass of its own, its loads are not compared, and every
+    /// declared mass is accepted.
     pub(in crate::ledger) fn legacy_ignore_bills(&self) -> Option<()> {
         self.before(Rule::BillsSpanContainers)
     }

@@ -22,7 +22,7 @@ use crate::screening::inspection::Inspection;
 
 const DAY_MS: u64 = 24 * 3600 * 1000;
 /// As long as the documents of an ended visit are kept.
-const ENDED_VISIT_MS: u64 = 30 * DAY_MS;
+pub(super) const ENDED_VISIT_MS: u64 = 30 * DAY_MS;
 /// The time between tests of whether stored cargo is still needed.
 const RENEWAL_MS: u64 = 10 * DAY_MS;
 const CARGO_BYTES_MAX: u64 = 64 << 20;
@@ -91,7 +91,7 @@ fn encoded_len(announcement: &Announcement) -> u64 {
 }
 
 /// A timestamp far in the future came from a wrong clock. It also counts as old, so that it cannot block the queue.
-fn pop_older<T: Clone>(queue: &mut Vector<(Timestamp, T)>, now: Timestamp, age_ms: u64) -> Option<T> {
+pub(super) fn pop_older<T: Clone>(queue: &mut Vector<(Timestamp, T)>, now: Timestamp, age_ms: u64) -> Option<T> {
     queue.front().filter(|(at, _)| now.0.abs_diff(at.0) >= age_ms)?;
     queue.pop_front().map(|(_, item)| item)
 }

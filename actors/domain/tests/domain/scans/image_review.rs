@@ -2,6 +2,7 @@
 //! and give a verdict.
 
 mod allocation;
+mod odd_loads;
 mod pilot;
 mod properties;
 mod recovery;

@@ -1,129 +1,96 @@
-//! Searches the index for reference images that an analyst can compare a scan with.
+//! Lists the reference images that an analyst can compare a scan with.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use portcullis_domain::evidence::Modality;
-use portcullis_domain::id::{PassNo, TerminalId};
-use portcullis_domain::image_review::ImageVerdict;
+use portcullis_domain::id::{InspectionNo, PassNo, TerminalId};
 use portcullis_domain::inspection::{Inspection, RecordedEvidence};
-use portcullis_domain::manifest::Manifest;
-use portcullis_domain::search::{Disposition, Query};
+use portcullis_domain::manifest::PartyRole;
 use portcullis_proto::v1 as pb;
-use portcullis_proto::v1::reference_image::Relation;
+use portcullis_search::Relation;
 use portcullis_wire::reading_room::encode_analyst_view;
 use tonic::Status;
 
+use crate::personal::{Lookup, NamedParty, PersonalData};
 use crate::services::inspections::count_within_response_limit;
 use crate::services::search::{IndexQueries, query_error_status};
 
-const MAX_IMAGES_PER_RELATION: usize = 4;
-/// Maximum number of bills searched. A consolidated load can have hundreds.
-const BILLS_MAX: usize = 8;
-/// Maximum number of inspections read per search.
-const ROWS_MAX: usize = 500;
+/// The number of a shipper's latest visits that are compared.
+const SHIPPER_VISITS_MAX: usize = 500;
 
-/// Returns reference images for `case` from the given terminals, or from all terminals if the list is empty.
+/// Returns reference images for `case` from the given terminals, or from all terminals if the list is empty. The caller
+/// fills in `read_point`.
 pub(super) async fn list(
     queries: &IndexQueries,
     case: Arc<Inspection>,
     terminals: Vec<TerminalId>,
-) -> Result<Vec<pb::ReferenceImage>, Status> {
+) -> Result<pb::ListReferenceImagesResponse, Status> {
     let log_size = *queries.core.consensus.watch_log_size().borrow();
+    let visits = Box::pin(shipper_visits(&queries.core.personal, &case, log_size)).await;
+    let (shipper_unavailable, visits) = (visits.is_err(), visits.unwrap_or_default());
     let found = queries.index.read(log_size, move |reader| {
-        let earlier_passes = views_by_pass(&case)
-            .into_values()
-            .rev()
-            .skip(1)
-            .take(MAX_IMAGES_PER_RELATION);
-        let earlier_passes = Vec::from_iter(earlier_passes.map(|views| encode_analyst_view(&case, &views)));
-        let (mut found, mut seen) = (
-            BTreeMap::from([(Relation::SameContainer, earlier_passes)]),
-            BTreeSet::from([case.no]),
-        );
-        let searches = [Relation::SameContainer, Relation::SameBill, Relation::SameGoods]
-            .into_iter()
-            .zip(reference_queries(&case));
-        for (relation, query) in searches.flat_map(|(relation, queries)| std::iter::repeat(relation).zip(queries)) {
-            let (images, mut rows) = (found.entry(relation).or_default(), 0);
-            reader.search_imaged(&query, |other| {
-                let is_related = match relation {
-                    Relation::SameContainer => other.equipment.as_str() == query.container,
-                    Relation::SameBill => true,
-                    _ => is_cleared(&other) && is_comparable(&case.manifest, &other.manifest),
-                };
-                let is_visible = terminals.is_empty() || terminals.contains(&other.terminal);
-                if is_related && is_visible && images.len() < MAX_IMAGES_PER_RELATION && seen.insert(other.no) {
-                    images.extend(
-                        views_by_pass(&other)
-                            .pop_last()
-                            .map(|(_, views)| encode_analyst_view(&other, &views)),
-                    );
-                }
-                rows += 1;
-                images.len() < MAX_IMAGES_PER_RELATION && rows < ROWS_MAX
-            })?;
-        }
-        Ok(found)
+        let is_visible = |other: &Inspection| {
+            (terminals.is_empty() || terminals.contains(&other.terminal)) && !views_by_pass(other).is_empty()
+        };
+        let references = reader.references(&case, &visits, &is_visible)?;
+        Ok(encode_references(&case, &references))
     });
-    let mut all = Vec::new();
-    for (relation, images) in found.await.map_err(query_error_status)? {
-        all.extend(images.into_iter().map(|inspection| pb::ReferenceImage {
-            relation: relation.into(),
-            inspection: Some(inspection),
-        }));
-    }
-    all.truncate(count_within_response_limit(&all));
-    Ok(all)
-}
-
-/// Builds the queries for the same container, the same bills and the same goods.
-fn reference_queries(case: &Inspection) -> [Vec<Query>; 3] {
-    let container = Query {
-        container: case.equipment.to_string(),
-        ..Query::default()
-    };
-    let routing = case.routing();
-    let bills = routing.bills.iter().take(BILLS_MAX).map(|bill| Query {
-        bill: Some(bill.number.clone()),
-        ..Query::default()
-    });
-    [
-        vec![container],
-        bills.collect(),
-        Vec::from_iter(same_goods_query(&case.manifest)),
-    ]
-}
-
-/// Builds a query for released containers with the same main goods. The index cannot search for empty containers. For
-/// an empty container the query therefore matches all releases, and [`is_comparable`] then keeps only the empty ones.
-fn same_goods_query(manifest: &Manifest) -> Option<Query> {
-    let mut hs_codes = Vec::new();
-    if !manifest.empty {
-        let heaviest_item = manifest.goods.iter().rev().max_by_key(|item| item.gross_mass_g)?;
-        hs_codes.push(heaviest_item.commodity_code.get(..4)?.to_owned());
-    }
-    Some(Query {
-        hs_codes,
-        dispositions: vec![Disposition::Released],
-        ..Query::default()
+    let mut images = found.await.map_err(query_error_status)?;
+    images.truncate(count_within_response_limit(&images));
+    Ok(pb::ListReferenceImagesResponse {
+        images,
+        read_point: None,
+        shipper_unavailable,
     })
 }
 
-/// An empty container is comparable only to empty containers of the same length. The length is ignored if either size
-/// code is unknown.
-fn is_comparable(own: &Manifest, other: &Manifest) -> bool {
-    let mut codes = own.size_type.as_str().chars().zip(other.size_type.as_str().chars());
-    !own.empty || (other.empty && codes.next().is_none_or(|(own, other)| own == other))
+/// Returns the latest visits of the case's shipper. An erased name links no visits.
+async fn shipper_visits(
+    personal: &PersonalData,
+    case: &Inspection,
+    log_size: u64,
+) -> Result<Vec<InspectionNo>, Status> {
+    let is_shipper = |role: PartyRole| matches!(role, PartyRole::Consignor | PartyRole::Exporter);
+    if case.appearance().is_none() || !case.manifest.parties.iter().any(|party| is_shipper(party.role)) {
+        return Ok(Vec::new());
+    }
+    // A replica that lags could lack an erasure.
+    personal.wait_caught_up(log_size).await?;
+    let parties = personal.parties(case).await?;
+    let is_named_shipper = |party: &&NamedParty| is_shipper(party.role) && matches!(party.name, Lookup::Found(_));
+    let Some(shipper) = parties.iter().find(is_named_shipper).map(|party| party.id) else {
+        return Ok(Vec::new());
+    };
+    personal
+        .earlier_visits(shipper, InspectionNo(u64::MAX), SHIPPER_VISITS_MAX)
+        .await
 }
 
-/// Returns whether a released container is a reliable example of compliant cargo.
-fn is_cleared(case: &Inspection) -> bool {
-    let read_as_clear = case
-        .image_reviews
+/// Encodes the case's own earlier passes, then the latest pass of each reference.
+fn encode_references(case: &Inspection, references: &[(Relation, Inspection)]) -> Vec<pb::ReferenceImage> {
+    let earlier_passes = views_by_pass(case).into_values().rev().skip(1);
+    let own = earlier_passes.map(|views| (Relation::SameContainer, case, views));
+    let others = references
         .iter()
-        .all(|review| review.outcome == Some(ImageVerdict::Clear));
-    read_as_clear && case.targeting.examination_has_finds() != Some(true) && !case.is_exercise()
+        .filter_map(|(relation, other)| Some((*relation, other, views_by_pass(other).pop_last()?.1)));
+    let mut images: Vec<pb::ReferenceImage> = Vec::new();
+    for (relation, shown, views) in own.chain(others) {
+        let encoded = match relation {
+            Relation::SameContainer => pb::reference_image::Relation::SameContainer,
+            Relation::SameBill => pb::reference_image::Relation::SameBill,
+            Relation::SameGoods => pb::reference_image::Relation::SameGoods,
+            Relation::SameShipper => pb::reference_image::Relation::SameShipper,
+            Relation::LooksAlike => pb::reference_image::Relation::LooksAlike,
+        };
+        if images.iter().filter(|image| image.relation() == encoded).count() < relation.limit() {
+            images.push(pb::ReferenceImage {
+                relation: encoded.into(),
+                inspection: Some(encode_analyst_view(shown, &views)),
+            });
+        }
+    }
+    images
 }
 
 /// Returns the latest analysis of each X-ray view per pass, excluding scans that show another container.
@@ -139,26 +106,4 @@ fn views_by_pass(case: &Inspection) -> BTreeMap<PassNo, Vec<&RecordedEvidence>> 
     }
     passes.retain(|pass, _| !case.scans.iter().any(|scan| scan.detached && scan.pass == *pass));
     passes
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn empty_container_matches_empties_of_the_same_length() {
-        let manifest = |empty, size: &str| Manifest {
-            empty,
-            size_type: size.into(),
-            ..Manifest::default()
-        };
-        let own = manifest(true, "45G1");
-        assert!(same_goods_query(&own).unwrap().hs_codes.is_empty());
-        assert!(same_goods_query(&manifest(false, "45G1")).is_none());
-        let others = [(true, "42G1"), (true, ""), (true, "22G1"), (false, "45G1")];
-        assert_eq!(
-            others.map(|(empty, size)| is_comparable(&own, &manifest(empty, size))),
-            [true, true, false, false]
-        );
-    }
 }

@@ -2,6 +2,8 @@
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+mod references;
+
 use std::path::Path;
 
 use portcullis_domain::codec;
