@@ -124,14 +124,16 @@ impl ActivePass {
                 completes_pass: true,
             };
         }
-        let fingerprint = [Modality::Radiography, Modality::RadiographyAbove]
+        let (fingerprint, sketch) = [Modality::Radiography, Modality::RadiographyAbove]
             .into_iter()
             .find_map(|view| {
                 let image = evidence.iter().find(|item| item.modality == view)?;
-                self.sessions.get(&image.readings.as_ref()?.device)?.fingerprint()
-            });
+                self.sessions.get(&image.readings.as_ref()?.device)?.image_identity()
+            })
+            .unzip();
         let mut scan = Scan::of_live_pass(lane, (inspection, pass), self.equipment.clone(), fingerprint);
-        scan.streamed.counts = evidence
+        scan.copy_clues.sketch = sketch.flatten();
+        scan.copy_clues.counts = evidence
             .iter()
             .find_map(|item| self.sessions.get(&item.readings.as_ref()?.device)?.counts_fingerprint());
         ActorBody::live_pass(inspection, scan, evidence)

@@ -21,7 +21,7 @@ use portcullis_domain::policy::Policy;
 use portcullis_domain::reading::{
     ImageStrip, RadiationSample, Reading, ReadingContent, ReadingRejection, SignedReading,
 };
-use portcullis_domain::scan::Fingerprint;
+use portcullis_domain::scan::{Fingerprint, ImageSketch};
 
 use crate::algorithms::AlgorithmInput;
 use crate::block_in_place::{block_in_place, block_in_place_if};
@@ -381,9 +381,14 @@ impl SensorSession {
         fingerprint::of_counts(&self.counts)
     }
 
-    /// Returns the fingerprint of the sensor's image, if it sent one.
-    pub(crate) fn fingerprint(&self) -> Option<Fingerprint> {
-        block_in_place_if(!self.strips.is_empty(), || fingerprint::of_strips(&self.strips))
+    /// Returns the fingerprint and the sketch of the sensor's image, if it sent one.
+    pub(crate) fn image_identity(&self) -> Option<(Fingerprint, Option<ImageSketch>)> {
+        block_in_place_if(!self.strips.is_empty(), || {
+            Some((
+                fingerprint::of_strips(&self.strips)?,
+                fingerprint::sketch_of_strips(&self.strips),
+            ))
+        })
     }
 
     /// Counts a rejected reading and adds the finding for its rejection reason. A stray reading, such as a duplicate or

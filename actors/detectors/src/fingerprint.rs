@@ -1,10 +1,12 @@
 //! Fingerprints of X-ray images and portal counts. See `docs/adr/scans.md` for accuracy measurements.
 
+mod sketch;
+
 use std::collections::BTreeSet;
 
 use portcullis_domain::id::Digest;
 use portcullis_domain::reading::{ImageStrip, RadiationSample};
-use portcullis_domain::scan::Fingerprint;
+use portcullis_domain::scan::{Fingerprint, ImageSketch};
 
 use crate::algorithm::PIXELS_MAX;
 use crate::algorithm::image::{copy_pixels, is_complete};
@@ -25,9 +27,29 @@ pub fn of_pixels(width: usize, height: usize, pixels: &[u16]) -> Fingerprint {
     perceptual(width, height, pixels).unwrap_or_else(|| exact(Digest::of(&bytes())))
 }
 
+/// Returns the sketch of a row-major image, or `None` if it shows no container or has no texture.
+///
+/// # Panics
+/// May panic if there are fewer than `width * height` pixels.
+#[doc(hidden)]
+pub fn sketch_of_pixels(width: usize, height: usize, pixels: &[u16]) -> Option<ImageSketch> {
+    sketch::compute(width, height, pixels)
+}
+
 /// Returns the fingerprint that the highest-energy image would have as a file, or `None` if it is too small to show a
 /// container. Malformed strips are skipped, so that one of them cannot hide a copy.
 pub fn of_strips(strips: &[ImageStrip]) -> Option<Fingerprint> {
+    assemble(strips).map(|(width, height, pixels)| of_pixels(width, height, &pixels))
+}
+
+/// Returns the sketch of the image that [`of_strips`] uses.
+#[doc(hidden)]
+pub fn sketch_of_strips(strips: &[ImageStrip]) -> Option<ImageSketch> {
+    assemble(strips).and_then(|(width, height, pixels)| sketch::compute(width, height, &pixels))
+}
+
+/// Returns the width, height and row-major pixels at the highest energy.
+fn assemble(strips: &[ImageStrip]) -> Option<(usize, usize, Vec<u16>)> {
     let end = |strip: &ImageStrip| strip.first_column as usize + strip.width as usize;
     let valid = strips.iter().filter(|strip| {
         let height = strip.height as usize;
@@ -40,7 +62,7 @@ pub fn of_strips(strips: &[ImageStrip]) -> Option<Fingerprint> {
     for strip in valid.rev() {
         copy_pixels(strip, strip.energies.last()?, &mut pixels, width);
     }
-    Some(of_pixels(width, height, &pixels))
+    Some((width, height, pixels))
 }
 
 /// Returns the digest of a pass's gross counts, or `None` if two passes could have the same ones by chance.

@@ -15,7 +15,7 @@ use portcullis_domain::id::SampleNo;
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::policy::{Policy, Tier};
 use portcullis_domain::reading::{ImageStrip, ReadingContent};
-use portcullis_domain::scan::{FileKind, Fingerprint, ImageSetup, Order};
+use portcullis_domain::scan::{FileKind, Fingerprint, ImageSetup, ImageSketch, Order};
 
 pub use self::budget::DecodeBudget;
 pub use self::recipe::{Derivation, ImageRecipe};
@@ -242,6 +242,12 @@ impl Originals {
             Some(image) => Some(fingerprint::compute(&image.scan)),
             None => Some(fingerprint::exact(self.passes.first()?.documents.last()?.digest)),
         }
+    }
+
+    /// Returns the sketch of the first image, if it shows a container.
+    #[doc(hidden)]
+    pub fn sketch(&self) -> Option<ImageSketch> {
+        fingerprint::sketch(&self.images.first()?.scan)
     }
 
     /// Returns the entire first image as strips, at its highest energy.

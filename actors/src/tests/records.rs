@@ -53,7 +53,7 @@ async fn receive_record(cluster: &TestCluster) -> InspectionNo {
             signed: false,
         },
         clues: Default::default(),
-        streamed: Default::default(),
+        copy_clues: Default::default(),
         limited_to: None,
         captured_at: cluster.ledger().now(),
         named: equipment.clone(),

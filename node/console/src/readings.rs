@@ -142,9 +142,15 @@ impl XrayPicture {
     /// Returns the row-major attenuation in nepers at the energy that `pick` selects. Missing columns count as
     /// unattenuated.
     fn attenuation(&self, pick: fn(&[pb::EnergyImage]) -> Option<&pb::EnergyImage>) -> Vec<f32> {
+        let nepers = |share: f32| (-share.max(1e-9).ln()).clamp(0.0, MAX_ATTENUATION_NEPERS);
+        self.transmission(pick).into_iter().map(nepers).collect()
+    }
+
+    /// Like [`Self::attenuation`], but returns the share of the beam that reached each pixel.
+    pub(crate) fn transmission(&self, pick: fn(&[pb::EnergyImage]) -> Option<&pb::EnergyImage>) -> Vec<f32> {
         let u16_at =
             |bytes: &[u8], index: usize| f32::from(u16::from_be_bytes([bytes[2 * index], bytes[2 * index + 1]]));
-        let mut nepers = vec![0.0; self.width * self.height];
+        let mut shares = vec![1.0; self.width * self.height];
         for strip in &self.strips {
             let Some(energy) = pick(&strip.energies) else {
                 continue;
@@ -156,14 +162,13 @@ impl XrayPicture {
                     None => (0.0, OPEN_BEAM_LEVEL),
                 };
                 let begin = row * self.width + strip.first_column as usize;
-                for (column, pixel) in nepers[begin..begin + strip.width as usize].iter_mut().enumerate() {
+                for (column, pixel) in shares[begin..begin + strip.width as usize].iter_mut().enumerate() {
                     let raw = u16_at(&energy.pixels, column * self.height + row);
-                    let transmission = ((raw - dark) / (air - dark).max(1.0)).max(1e-9);
-                    *pixel = (-transmission.ln()).clamp(0.0, MAX_ATTENUATION_NEPERS);
+                    *pixel = (raw - dark) / (air - dark).max(1.0);
                 }
             }
         }
-        nepers
+        shares
     }
 
     /// Encodes the image as a greyscale PNG. With `full_depth`, encodes it as RGB for the viewer's script instead. The

@@ -18,6 +18,11 @@ const SCALE_MAX: f64 = 20.0;
 /// Smaller contributions are not mentioned next to their source.
 const MIN_NOTABLE_MILLI_DECIBANS: i32 = 1_000;
 
+/// From this weight of evidence, all marks of an image matter. Of 47 real loads that were released, none reached it.
+const ALL_MARKS_MILLI_DECIBANS: i32 = 6_000;
+/// From this weight, which doubles the odds, its first mark matters.
+const FIRST_MARK_MILLI_DECIBANS: i32 = 3_000;
+
 /// Returns a score's position on the scale, in percent.
 fn scale_position(milli_decibans: i32) -> f64 {
     ((f64::from(milli_decibans) / 1000.0 - SCALE_MIN) / (SCALE_MAX - SCALE_MIN) * 100.0).clamp(0.0, 100.0)
@@ -86,6 +91,34 @@ pub(crate) fn contributed_to_verdict(case: &pb::Inspection, evidence: &pb::Evide
     !is_scored
         || terms.any(|term| is_from(term, evidence) && term.adds_milli_decibans > 0)
         || reasons.any(|item| matches!(&item.reason, Some(Reason::Found(code)) if has_finding(code)))
+}
+
+/// Returns how many of the detector's marks on `image` are shown by default: none if the verdict on it is a release, and
+/// all if it added to a score that stops the container. Otherwise its own weight decides, as it does for an image
+/// analyst, who is not told the verdict.
+pub(crate) fn notable_mark_count(case: &pb::Inspection, image: &pb::Evidence) -> usize {
+    let is_image = |index: &u32| case.evidence.get(*index as usize).is_some_and(|item| item == image);
+    let verdict = explained_verdict(case).filter(|verdict| verdict.evidence.iter().any(is_image));
+    let is_score = |reason: &pb::Reason| matches!(reason.reason, Some(Reason::ScoreReached(_)));
+    let weights = image.total.as_ref().and_then(|step| step.weights.as_ref());
+    let weight = weights.and_then(|of| {
+        [
+            of.narcotics,
+            of.explosives,
+            of.nuclear,
+            of.weapons,
+            of.people,
+            of.undeclared,
+        ]
+        .into_iter()
+        .max()
+    });
+    match (verdict, weight) {
+        (Some(verdict), _) if verdict.tier() == pb::Tier::Release => 0,
+        (Some(verdict), _) if verdict.reasons.iter().any(is_score) && contributed_to_verdict(case, image) => usize::MAX,
+        (_, None | Some(ALL_MARKS_MILLI_DECIBANS..)) => usize::MAX,
+        (_, Some(weight)) => usize::from(weight >= FIRST_MARK_MILLI_DECIBANS),
+    }
 }
 
 /// Renders the number of marked regions. "No anomalies" is shown only if the image covers the whole load.

@@ -5,6 +5,7 @@ pub(crate) mod image_pane;
 pub(crate) mod images;
 pub(crate) mod location;
 pub(crate) mod manual_marks;
+mod shading;
 pub(crate) mod tools;
 
 use maud::{Markup, html};
@@ -22,7 +23,7 @@ use crate::formatting::{container_number, modality_label};
 use crate::frame::format_sentence;
 use crate::language::say;
 use crate::readings::{self, XrayPicture};
-use crate::score_breakdown::{contributed_to_verdict, contribution_label};
+use crate::score_breakdown::{contributed_to_verdict, contribution_label, notable_mark_count};
 use crate::verdict::{appearance, metres};
 
 /// One X-ray image of a case, with its marks.
@@ -48,6 +49,15 @@ pub(crate) struct Mark {
     decisive: bool,
     /// The mark's evidence did not contribute to stopping the container.
     weak: bool,
+    /// The mark is hidden until the user unfolds the list of minor marks.
+    minor: bool,
+}
+
+impl MarkedScan<'_> {
+    /// Returns the marks that are shown by default, and the minor ones.
+    fn split_marks(&self) -> (Vec<&Mark>, Vec<&Mark>) {
+        self.marks.iter().partition(|mark| !mark.minor)
+    }
 }
 
 /// Returns the measurements that the case's headline is based on. If the case has entries in `scans`, these are the
@@ -213,18 +223,23 @@ fn automatic_marks(case: &pb::Inspection, image: &pb::Evidence, decisive: Option
     };
     let sources = std::iter::once(image).chain(headline_evidence(case).filter(analyses_this_image));
     let mut all = Vec::new();
+    let (notable_count, mut rank) = (notable_mark_count(case, image), 0_usize);
     for evidence in sources {
         for finding in evidence.findings.iter().filter_map(|item| item.finding.as_ref()) {
+            // The detector lists its strongest mark first. Those of vendors and external algorithms are always shown.
+            let is_ranked = is_image(evidence.modality()) && finding.code == "DENSITY_ANOMALY";
+            rank += usize::from(is_ranked);
             all.extend(finding.place.map(|place| Mark {
                 number: 0,
                 place,
                 algorithm: Some(evidence.sensor_kind.clone()).filter(|kind| !kind.is_empty()),
                 decisive: decisive == Some(finding),
                 weak: decisive != Some(finding) && !contributed_to_verdict(case, evidence),
+                minor: is_ranked && rank > notable_count && decisive != Some(finding),
             }));
         }
     }
-    all.sort_by_key(|mark| (!mark.decisive, mark.weak));
+    all.sort_by_key(|mark| (!mark.decisive, mark.minor, mark.weak));
     // Version 0.2.0 reported the same object once per threat family, so deduplicate by position.
     let dedup_key = |mark: &Mark| {
         (
@@ -245,7 +260,10 @@ fn automatic_marks(case: &pb::Inspection, image: &pb::Evidence, decisive: Option
 /// Returns the positions of the marks that contributed to the result, with the decisive mark first.
 pub(crate) fn contributing_mark_positions(case: &pb::Inspection) -> Vec<pb::ImagePlace> {
     let marks = displayed_scans(case).into_iter().flat_map(|scan| scan.marks);
-    marks.filter(|mark| !mark.weak).map(|mark| mark.place).collect()
+    marks
+        .filter(|mark| !mark.weak && !mark.minor)
+        .map(|mark| mark.place)
+        .collect()
 }
 
 /// Returns whether the engine, an analyst or an officer marked any region.
@@ -309,8 +327,9 @@ pub(crate) async fn read_only_images(api: &ApiClient, case: &pb::Inspection, not
 pub(crate) fn heading(case: &pb::Inspection, scan: &MarkedScan<'_>) -> Markup {
     html! {
         h2 { (modality_label(scan.evidence.modality())) }
-        (crate::score_breakdown::anomaly_count_label(case, scan.evidence, scan.marks.len() + scan.review_marks.len()))
+        (crate::score_breakdown::anomaly_count_label(case, scan.evidence, scan.split_marks().0.len() + scan.review_marks.len()))
         (contribution_label(case, scan.evidence))
+        @if shading::is_reported(scan.evidence) { (shading::legend()) }
     }
 }
 
@@ -394,9 +413,10 @@ pub(crate) fn viewer_image_with_marks(
 ) -> ViewerImage {
     let unmarked = ViewerImage::new(picture, &location::container_outline(scan.evidence), url);
     let marks = html! {
+        @if shading::is_reported(scan.evidence) { (shading::overlay(picture, unmarked.geometry.container)) }
         // The first mark is drawn last, over the others.
         @for mark in scan.marks.iter().rev() {
-            g id=(format!("m{}", mark.number)) data-margin=(margin(picture)) class=[mark.decisive.then_some("decisive").or(mark.weak.then_some("weak"))] {
+            g id=(format!("m{}", mark.number)) data-margin=(margin(picture)) data-minor[mark.minor] class=[mark.decisive.then_some("decisive").or(mark.weak.then_some("weak"))] {
                 (outline(bounds(&mark.place, picture), &mark.number.to_string()))
             }
         }
@@ -440,10 +460,24 @@ fn bounds(place: &pb::ImagePlace, picture: &XrayPicture) -> [f64; 4] {
     ]
 }
 
+/// Renders the folded list of minor marks. While it is open, the style sheet shows them on the image.
+fn minor_marks_fold(count: usize, list: &Markup) -> Markup {
+    html! { details.minor-marks { summary.s.m { (say!("minor-marks", count = count)) } (list) } }
+}
+
 /// Renders an image's marks as items of a compact list.
 pub(crate) fn mark_items(scan: &MarkedScan<'_>) -> Markup {
+    let (notable, minor) = scan.split_marks();
     html! {
-        @for Mark { number, place, algorithm, .. } in &scan.marks {
+        @if shading::is_reported(scan.evidence) { li { (shading::legend()) } }
+        (list_items(&notable))
+        @if !minor.is_empty() { li { (minor_marks_fold(minor.len(), &html! { ul { (list_items(&minor)) } })) } }
+    }
+}
+
+fn list_items(marks: &[&Mark]) -> Markup {
+    html! {
+        @for Mark { number, place, algorithm, .. } in marks.iter().copied() {
             li {
                 a href=(format!("#m{number}")) { (say!("mark-number", number = *number)) }
                 span { @match algorithm { Some(name) => (say!("marked-by", name = name)), None => (appearance(place)) } }
@@ -456,12 +490,20 @@ pub(crate) fn mark_items(scan: &MarkedScan<'_>) -> Markup {
 
 /// Renders an image's marks as a table.
 pub(crate) fn marks_table(scan: &MarkedScan<'_>) -> Markup {
+    let (notable, minor) = scan.split_marks();
     html! {
-        @if !scan.marks.is_empty() {
+        (table(&notable))
+        @if !minor.is_empty() { (minor_marks_fold(minor.len(), &table(&minor))) }
+    }
+}
+
+fn table(marks: &[&Mark]) -> Markup {
+    html! {
+        @if !marks.is_empty() {
             table.marks {
                 thead { tr { th { (say!("mark")) } th { (say!("mark-appearance")) } th.r { (say!("mass")) } th.opt { (say!("size")) } th { (say!("where")) } } }
                 tbody {
-                    @for Mark { number, place, algorithm, decisive, weak } in &scan.marks {
+                    @for Mark { number, place, algorithm, decisive, weak, .. } in marks.iter().copied() {
                         tr.m[*weak] data-mark=(number) {
                             td { a href=(format!("#m{number}")) aria-label=(say!("mark-number", number = *number)) { (number) } }
                             td {
@@ -547,6 +589,70 @@ mod tests {
         let external = &scans[1].marks[1];
         assert_eq!((external.number, external.algorithm.as_deref()), (4, Some("cnn")));
         assert!(marks_table(&scans[0]).into_string().contains("3.7 m from the front"));
+    }
+
+    /// Returns a case with three marks of the detector and one of a vendor. An analyst's case has no `verdict`.
+    fn marked_case(weight: i32, verdict: Option<pb::Tier>) -> pb::Inspection {
+        let finding = |(front, code): (u32, &str)| pb::Finding {
+            code: code.to_owned(),
+            ..finding_at(front, "image")
+        };
+        let own = [1_000, 2_000, 3_000].map(|front| (front, "DENSITY_ANOMALY"));
+        let findings = own
+            .into_iter()
+            .chain([(4_000, "RECOGNITION_ALARM")])
+            .map(finding)
+            .collect();
+        let mut image = evidence(pb::Modality::Radiography, "side", findings);
+        image
+            .total
+            .get_or_insert_default()
+            .weights
+            .get_or_insert_default()
+            .weapons = weight;
+        let reason = pb::Reason {
+            reason: Some(pb::reason::Reason::ScoreReached(Default::default())),
+            ..Default::default()
+        };
+        pb::Inspection {
+            evidence: vec![image],
+            conclusion: verdict.map(|tier| pb::Conclusion {
+                tier: tier.into(),
+                evidence: vec![0],
+                reasons: vec![reason],
+                ..Default::default()
+            }),
+            ..Default::default()
+        }
+    }
+
+    #[test]
+    fn only_marks_that_matter_are_shown_by_default() {
+        for (weight, verdict, shown) in [
+            (9_000, Some(pb::Tier::Release), &[4_000_u32][..]),
+            (1_000, Some(pb::Tier::Review), &[1_000, 2_000, 3_000, 4_000][..]),
+            (2_999, None, &[4_000][..]),
+            (3_000, None, &[1_000, 4_000][..]),
+            (6_000, None, &[1_000, 2_000, 3_000, 4_000][..]),
+        ] {
+            let places = contributing_mark_positions(&marked_case(weight, verdict));
+            assert_eq!(
+                Vec::from_iter(places.iter().map(|place| place.from_front_mm)),
+                shown,
+                "{weight}"
+            );
+        }
+    }
+
+    #[test]
+    fn minor_marks_are_folded_and_not_counted_as_anomalies() {
+        let case = marked_case(9_000, Some(pb::Tier::Release));
+        let scans = displayed_scans(&case);
+        assert!(heading(&case, &scans[0]).into_string().contains(">1 anomaly<"));
+        for list in [marks_table(&scans[0]), mark_items(&scans[0])].map(Markup::into_string) {
+            let (shown, folded) = list.split_once("3 minor marks</summary>").unwrap();
+            assert_eq!([shown, folded].map(|part| part.matches("href=").count()), [1, 3]);
+        }
     }
 
     #[test]

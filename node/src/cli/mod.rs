@@ -166,6 +166,7 @@ pub use selection::OrderScansArgs;
 pub use selection::SelectionCommand;
 pub use selection::WithdrawCauseArgs;
 pub use setup::SetupArgs;
+pub(crate) use backup::NEW_STORE_MARKER;
 pub use sharing::{SharingChangeArgs, SharingCommand};
 pub use shell::ShellCommand;
 pub use trust::TrustArgs;

@@ -6,12 +6,11 @@ use std::time::{Duration, SystemTime};
 use anyhow::{Context as _, anyhow, ensure};
 use portcullis_domain::access::Name;
 use portcullis_identity::authority::{Authority, CRL_FILE};
-use portcullis_identity::recovery_key::RecoveryKey;
 use portcullis_identity::web_certificate::WebCertificate;
 use portcullis_identity::{Identity, IdentityFiles};
 
 use super::configuration::node_name;
-use super::{network, recovery_key};
+use super::network;
 use crate::cli::SetupArgs;
 use crate::installation::{
     CA_DIRECTORY, CertificateHolder, DOCUMENTS_IDENTITY, GATEWAY_IDENTITY, Installation, NODE_IDENTITY, ROOT_IDENTITY,
@@ -89,7 +88,7 @@ pub(super) fn create_ca(installation: &Installation, hosts: &[String]) -> anyhow
     Ok(std::fs::rename(&staged, &dir)?)
 }
 
-/// Creates the CA and the recovery key, or extends the CA's name constraints. Issues the certificates that are missing
+/// Creates the CA, or extends its name constraints. Issues the certificates that are missing
 /// or due for renewal.
 pub(super) fn install(
     installation: &Installation,
@@ -107,9 +106,6 @@ pub(super) fn install(
         create_ca(installation, &hosts)?;
     }
     let authority = open_ca(installation)?;
-    if recovery_key::load(installation)?.is_none() {
-        recovery_key::save(installation, &RecoveryKey::generate())?;
-    }
     if !hosts.iter().all(|host| authority.permits(host)) {
         authority.permit_hosts(&hosts)?;
         print_stderr(

@@ -16,6 +16,7 @@ use toml::{Table, Value};
 
 use super::questions::backup_directory;
 use super::token::PACKAGED_CONFIG;
+use crate::cli::NEW_STORE_MARKER;
 use crate::installation::{
     DOCUMENTS_IDENTITY, GATEWAY_CONFIG, GATEWAY_IDENTITY, Installation, NODE_CONFIG, NODE_IDENTITY, ROOT_IDENTITY,
     SETTINGS_FILE, Settings, WEB_CERTIFICATE,
@@ -151,7 +152,12 @@ pub(super) fn create_directories(
         let is_default = backups == installation.default_backups;
         if is_new_store || is_default {
             create_directory(&backups, 0o700).context("--backup-to")?;
-            if is_default || is_empty(&backups) {
+            let is_unused = is_empty(&backups);
+            if is_unused && !settings.peers.is_empty() {
+                // With several members, the worker would take an empty directory for an unmounted share.
+                let _ = std::fs::write(backups.join(NEW_STORE_MARKER), "");
+            }
+            if is_default || is_unused {
                 // A network share may reject `chown` and still be writable.
                 let _ = chown_to_service_user(installation, &backups);
             }

@@ -66,6 +66,10 @@ pub(super) fn create(installation: &Installation, folder: &Path, previous: Optio
             folder.display()
         );
     }
+    // With several members, a gateway takes an empty folder for an unmounted share. It reports any failure itself.
+    if is_new && create_directory(&folder.join("answers"), 0o770).is_ok() {
+        let _ = chown_to_service_user(installation, &folder.join("answers"));
+    }
     match check_access(installation, folder, "-w", "write to") {
         Err(error) if !is_new => print_stderr(format!("Warning: this machine cannot read documents, because {error}.")),
         result => result.context("--document-folder")?,

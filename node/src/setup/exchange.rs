@@ -26,6 +26,8 @@ use crate::installation::{ENVIRONMENT_FILE, GATEWAY_KEY, Installation, NODE_IDEN
 use crate::output::print_stderr;
 
 const STATE_FILE: &str = ".exchange.json";
+/// Exists from an exchange that changes this machine's files until the gateways and the worker have restarted.
+pub(super) const RESTART_MARKER: &str = ".restart-pending";
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 const CALL_TIMEOUT: Duration = Duration::from_secs(15);
 /// Attempts to store a change while other members store theirs.
@@ -39,8 +41,6 @@ pub(super) struct State {
     revoked_nodes: BTreeSet<u64>,
     /// The id of this machine's node, if the cluster has removed or revoked it.
     excluded: Option<u64>,
-    /// Increases whenever an exchange changes this machine's files.
-    pub(super) updates: u64,
 }
 
 impl State {
@@ -61,7 +61,10 @@ impl State {
     /// Records that this machine has just received `stored`. Files that it had before count as its own changes.
     pub(super) fn start(installation: &Installation, stored: &Stored) -> anyhow::Result<()> {
         let (mut files, _) = shared_files::collect(installation)?;
-        files.retain(|name, _| stored.files.contains_key(name));
+        files.retain(|name, content| {
+            let shared = stored.files.get(name);
+            shared.is_some_and(|shared| name != ENVIRONMENT_FILE || shared == content)
+        });
         let state = Self {
             generation: stored.generation,
             baseline: baseline(&files),
@@ -159,6 +162,7 @@ pub(super) async fn exchange(
         let current = read_remote(installation, &remote, key)?;
         let mut next = merge_certificates(installation, &remote, &current, &mut state)?;
         if !is_root_accepted {
+            ensure_member(installation)?;
             certificates::issue_due(installation, settings, &[ROOT_IDENTITY])?;
             continue;
         }
@@ -169,10 +173,11 @@ pub(super) async fn exchange(
             state.baseline.clear();
         }
         // A mistake in the settings must not hold up revocations and renewals.
-        let validity = match baseline(&own) == state.baseline {
+        // A former member stores only the lists, so that the others learn of what it has issued to itself.
+        let validity = ensure_member(installation).and_then(|()| match baseline(&own) == state.baseline {
             true => Ok(()),
-            false => shared_files::validate(installation),
-        };
+            false => shared_files::validate(installation).context("this machine's settings are invalid; correct them"),
+        });
         if validity.is_ok() {
             next.files = merge(&state.baseline, &own, next.files)?;
             // A member that has lost one of these gets it back, instead of taking it from all others.
@@ -194,7 +199,7 @@ pub(super) async fn exchange(
                 result => drop(result.map_err(|failure| anyhow!("{failure}"))?),
             }
         }
-        validity.context("this machine's settings are invalid; correct them")?;
+        validity?;
         receive(installation, &own, &next, state)?;
         return Ok(remote);
     }
@@ -229,8 +234,7 @@ fn read_remote(
     Ok(stored)
 }
 
-/// Merges the CA's lists and answers the nodes' requests. Returns `current` with the results. Fails if this machine is no
-/// longer a member.
+/// Merges the CA's lists and answers the nodes' requests. Returns `current` with the results.
 fn merge_certificates(
     installation: &Installation,
     remote: &v1::GetInstallationResponse,
@@ -252,6 +256,9 @@ fn merge_certificates(
     for id in &state.revoked_nodes {
         if unrevoked_certificates(&authority, *id)?.is_some_and(|count| count > 0) {
             authority.revoke(&node_name(*id)?)?;
+            print_stderr(format!(
+                "Node {id} was revoked, so its newer certificate is revoked too. Replace it: portcullis setup --invite IP --replace {id}"
+            ));
         }
     }
     let mut next = current.clone();
@@ -276,10 +283,6 @@ fn merge_certificates(
         .any(|member| member.id == own_id && member.removed);
     state.excluded = (is_removed || state.revoked_nodes.contains(&own_id)).then_some(own_id);
     state.save(installation)?;
-    // A member that has just revoked itself still tells the others.
-    if is_removed || current.revoked_nodes.contains(&own_id) {
-        ensure_member(installation)?;
-    }
     Ok(next)
 }
 
@@ -308,7 +311,10 @@ pub(super) fn receive(
     }
     // Parts that this machine has left out must not count as its changes next time.
     let (files, _) = shared_files::collect(installation)?;
-    state.updates += u64::from(files != *own);
+    if files != *own {
+        installation.write_config(RESTART_MARKER, "")?;
+        print_stderr("Another member has changed the settings. The node applies them at its next start.");
+    }
     (state.generation, state.baseline) = (stored.generation, baseline(&files));
     state.save(installation)
 }

@@ -33,7 +33,7 @@ pub(super) async fn invite(
     let (settings, key) = settings.zip(recovery_key::load(installation)?).context(
         "--invite: this machine has no recovery key; use a member that has, or run `portcullis setup` here first",
     )?;
-    let _only_exchange = installation.lock_renewal()?;
+    let _locks = (installation.lock_settings()?, installation.lock_renewal()?);
     let exchange = async || {
         let exchanged = Box::pin(exchange::exchange(installation, &settings, &key)).await;
         exchanged.context("--invite: the installation could not be stored in the cluster")

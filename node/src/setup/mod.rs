@@ -66,6 +66,10 @@ pub(crate) async fn run(global: &GlobalOptions, args: &SetupArgs) -> anyhow::Res
     }
     let lock_existing = || installation.config_dir.exists().then(|| lock(installation)).transpose();
     let early_locks = lock_existing()?;
+    if use_systemd && (args.join.is_some() || args.restore.is_some()) {
+        // The files that arrive next must be readable by the services.
+        systemd::create_user()?;
+    }
     let mut args = args.clone();
     Box::pin(obtain_installation(installation, &mut args)).await?;
     let (args, saved) = (&args, installation.load_settings()?);
@@ -93,7 +97,9 @@ pub(crate) async fn run(global: &GlobalOptions, args: &SetupArgs) -> anyhow::Res
     if use_systemd && previous_folder.is_some() && settings.document_folder.is_none() {
         systemd::disable_edi()?;
     }
+    recovery_key::create_if_missing(installation, &mut settings)?;
     installation.save_settings(&settings)?;
+    let _ = std::fs::remove_file(installation.config_path(exchange::RESTART_MARKER));
     certificates::install(installation, &settings, &args.allow, args.rejoin.is_some())?;
     gateway_key::install(installation)?;
     if let Some(members) = &args.rejoin {
@@ -193,7 +199,6 @@ async fn run_in_foreground(
             print_stderr(format!("Warning: {error:#}"));
         }
         let link = provision::invite_administrator(installation, &mut settings).await;
-        let updates = exchange::State::load(installation).updates;
         drop(settings_lock);
         let (is_stored, _) = renewal::run_in_child(installation, &settings).await;
         match link {
@@ -201,7 +206,7 @@ async fn run_in_foreground(
             Err(error) => print_stderr(format!("The administrator's account could not be set up: {error:#}")),
         }
         print_stderr("Running in the foreground. Ctrl-C stops Portcullis, and the same command starts it again.");
-        renewal::run_forever(installation, settings, &mut children, updates).await;
+        renewal::run_forever(installation, settings, &mut children).await;
         anyhow::Ok(())
     };
     let result = tokio::select! {

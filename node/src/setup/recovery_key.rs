@@ -3,11 +3,11 @@
 use std::io::Read as _;
 use std::path::Path;
 
-use anyhow::{Context as _, anyhow};
+use anyhow::{Context as _, anyhow, ensure};
 use portcullis_domain::text_file;
 use portcullis_identity::recovery_key::RecoveryKey;
 
-use crate::installation::{Installation, RECOVERY_KEY};
+use crate::installation::{Installation, RECOVERY_KEY, Settings};
 
 const MAX_FILE_BYTES: u64 = 4096;
 
@@ -39,4 +39,19 @@ pub(super) fn load(installation: &Installation) -> anyhow::Result<Option<Recover
 
 pub(super) fn save(installation: &Installation, key: &RecoveryKey) -> anyhow::Result<()> {
     installation.write_config(RECOVERY_KEY, format!("{key}\n"))
+}
+
+/// Gives a full member a key. It replaces a lost one only on the only member, and is then shown again.
+pub(super) fn create_if_missing(installation: &Installation, settings: &mut Settings) -> anyhow::Result<()> {
+    if settings.plain || load(installation)?.is_some() {
+        return Ok(());
+    }
+    ensure!(
+        !settings.recovery_key_shown || settings.peers.is_empty(),
+        "{} is missing; give the key with --recovery-key FILE",
+        installation.config_path(RECOVERY_KEY).display()
+    );
+    settings.recovery_key_shown = false;
+    installation.save_settings(settings)?;
+    save(installation, &RecoveryKey::generate())
 }

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use super::certificates::{self, HOLDERS};
 use super::configuration::{node_id, node_name, write_gateway_environment};
-use super::exchange::{self, State};
+use super::exchange::{self, RESTART_MARKER, State};
 use super::foreground::Children;
 use super::stored::{CA_CERTIFICATE, Stored};
 use super::{commands, recovery_key, shared_files, systemd};
@@ -30,7 +30,7 @@ pub(super) async fn run(global: &GlobalOptions, installation: &Installation) -> 
     let _only_run = installation.lock_renewal()?;
     // A running setup has the settings in memory, and exchanges them itself when it is done.
     let idle_setup = installation.try_lock_settings()?;
-    let (settings, updates) = (load_settings(installation)?, State::load(installation).updates);
+    let settings = load_settings(installation)?;
     let mut renewed = Vec::new();
     let exchanged = match (settings.plain, idle_setup.is_some()) {
         (true, true) => Box::pin(renew_plain(installation, &settings, &mut renewed)).await,
@@ -46,11 +46,10 @@ pub(super) async fn run(global: &GlobalOptions, installation: &Installation) -> 
         }
         write_gateway_environment(installation, &settings)?;
     }
-    if State::load(installation).updates != updates {
-        print_stderr("Another member has changed the settings. The node applies them at its next start.");
-        if systemd::manages(installation) && !settings.plain {
-            systemd::restart_clients(installation, &settings)?;
-        }
+    let marker = installation.config_path(RESTART_MARKER);
+    if marker.exists() && idle_setup.is_some() && !settings.plain && systemd::manages(installation) {
+        systemd::restart_clients(installation, &settings)?;
+        std::fs::remove_file(marker)?;
     }
     let is_stored = exchanged?.is_some();
     print_document(
@@ -81,7 +80,10 @@ async fn renew_full(
             .ok()
     };
     // Root's certificate comes first, because the exchange needs it. The exchange shows whether the others are allowed.
-    let mut issued = certificates::issue_due(installation, settings, &[ROOT_IDENTITY])?;
+    let mut issued = match exchange::ensure_member(installation) {
+        Ok(()) => certificates::issue_due(installation, settings, &[ROOT_IDENTITY])?,
+        Err(_) => Vec::new(),
+    };
     let mut remote = exchange().await;
     exchange::ensure_member(installation)?;
     let others = certificates::issue_due(installation, &load_settings(installation)?, &HOLDERS)?;
@@ -122,8 +124,8 @@ async fn renew_plain(
         }
     };
     let remote = exchange::fetch(&cluster).await.context(
-        "this machine cannot renew its certificate. If it has expired, or the node was removed or revoked, join again \
-         with a new token",
+        "this machine cannot renew its certificate. If that has expired, install one from `portcullis pki issue` on a full \
+         member. If the node was removed or revoked, join again with a new token",
     )?;
     let mut stored = Stored::decode_public(&remote.content)?;
     let pem = std::fs::read(&file)?;
@@ -176,13 +178,8 @@ pub(super) async fn run_in_child(installation: &Installation, settings: &Setting
     }
 }
 
-/// Replaces the timer when systemd is not used. `updates` is that of the [`State`] with which `children` were started.
-pub(super) async fn run_forever(
-    installation: &Installation,
-    mut settings: Settings,
-    children: &mut Children,
-    mut updates: u64,
-) {
+/// Replaces the timer when systemd is not used.
+pub(super) async fn run_forever(installation: &Installation, mut settings: Settings, children: &mut Children) {
     let (mut timer, mut last_messages) = (tokio::time::Instant::now() + INTERVAL, String::new());
     loop {
         tokio::time::sleep(UPDATE_POLL_INTERVAL).await;
@@ -194,8 +191,7 @@ pub(super) async fn run_forever(
             }
             (timer, last_messages) = (tokio::time::Instant::now() + INTERVAL, messages);
         }
-        let latest = State::load(installation).updates;
-        if std::mem::replace(&mut updates, latest) != latest {
+        if std::fs::remove_file(installation.config_path(RESTART_MARKER)).is_ok() {
             settings = load_settings(installation).unwrap_or(settings);
             children.stop_clients().await;
             children.start_clients(installation, &settings);

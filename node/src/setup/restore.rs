@@ -14,9 +14,10 @@ use super::configuration::{self, create_directory};
 use super::stored::Stored;
 use super::{newcomer, questions, recovery_key};
 use crate::cli::SetupArgs;
-use crate::installation::{Installation, NODE_CONFIG, Settings};
+use crate::installation::{ENVIRONMENT_FILE, Installation, NODE_CONFIG, Settings};
 use crate::output::print_stderr;
 
+const STAGING_DIRECTORY: &str = "restoring";
 const NEW_CA_NOTICE: &str = "Without the recovery key, this office has a new CA and a new recovery key. Accounts, \
     decisions and images are kept.\nEvery browser must import the new CA, and every system, device and person needs a \
     new certificate.\nAdd secret files and credentials again, and register further scanners with the gateway's new key.";
@@ -32,9 +33,14 @@ pub(super) async fn restore(installation: &Installation, args: &mut SetupArgs, s
     (args.address, args.listen) = (Some(address.clone()), Some(listen.ip()));
 
     // The data stays out of place until the recovery key has been checked against it.
+    // The fixed name lets a later run remove what an interrupted one has left.
     let parent = installation.data_dir.parent().unwrap_or(&installation.data_dir);
     create_directory(parent, 0o755)?;
-    let staging = tempfile::Builder::new().prefix("restore-").tempdir_in(parent)?;
+    let _ = std::fs::remove_dir_all(parent.join(STAGING_DIRECTORY));
+    let staging = tempfile::Builder::new()
+        .prefix(STAGING_DIRECTORY)
+        .rand_bytes(0)
+        .tempdir_in(parent)?;
     let data = staging.path().join("data");
     let target = [
         "--data-dir".into(),
@@ -48,11 +54,17 @@ pub(super) async fn restore(installation: &Installation, args: &mut SetupArgs, s
         (key, _) => key,
     };
     let stored = decode(content.as_deref(), key.as_ref())?;
+    let mut settings = None;
     if let Some(stored) = &stored {
         newcomer::receive(installation, stored, key.as_ref())?;
+        settings = Some(Settings {
+            address: address.clone(),
+            plain: false,
+            ..newcomer::settings(installation, stored, listen, key.is_some())?
+        });
     }
     if key.is_none() && stored.is_some() {
-        certificates::create_ca(installation, &[address.clone(), listen.ip().to_string()])?;
+        certificates::create_ca(installation, &[address, listen.ip().to_string()])?;
     }
     std::fs::rename(&data, &installation.data_dir).with_context(|| {
         format!(
@@ -60,12 +72,7 @@ pub(super) async fn restore(installation: &Installation, args: &mut SetupArgs, s
             installation.data_dir.display()
         )
     })?;
-    if let Some(stored) = &stored {
-        let mut settings = Settings {
-            address,
-            plain: false,
-            ..newcomer::settings(installation, stored, listen, key.is_some())?
-        };
+    if let (Some(stored), Some(mut settings)) = (&stored, settings) {
         newcomer::finish(installation, stored, &settings)?;
         if args.rehearsal {
             detach(installation, &mut settings)?;
@@ -137,6 +144,12 @@ fn detach(installation: &Installation, settings: &mut Settings) -> anyhow::Resul
     settings.backup_to = backups.context("--dir: expected an absolute path")?.to_string();
     settings.document_folder = None;
     installation.save_settings(settings)?;
+    if let Ok(variables) = std::fs::read_to_string(installation.config_path(ENVIRONMENT_FILE)) {
+        let kept = variables
+            .split_inclusive('\n')
+            .filter(|line| !line.trim_start().starts_with("BACKUP_TO"));
+        installation.write_config(ENVIRONMENT_FILE, String::from_iter(kept))?;
+    }
     print_stderr(format!(
         "The test copy reads no documents and has no archive. Its backups go to {}.",
         settings.backup_to

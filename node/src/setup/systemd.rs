@@ -75,6 +75,13 @@ pub(super) fn prepare(installation: &Installation, settings: &Settings, args: &S
             settings.program == Path::new(INSTALLED_BINARY),
             "the package is installed; run `{INSTALLED_BINARY} setup`"
         );
+    }
+    create_user()
+}
+
+/// Creates the service user, unless the package has.
+pub(super) fn create_user() -> anyhow::Result<()> {
+    if has_package() {
         return Ok(());
     }
     write_atomically(

@@ -96,11 +96,18 @@ impl Lane {
         self.controller.send(arrived).await;
         let (inspection, pass) = self.scanner.wait_for_pass_start().await;
         let mut scan = Scan::read(&std::fs::read(docs_path("samples").join(image)).unwrap()).unwrap();
-        // A wider margin lets one sample serve several containers without being a copy.
+        // A wider margin and an uneven speed let one sample serve several containers without being a copy. The container
+        // spans columns 256 to 865.
         let margin = scan.width * margin_percent / 100;
+        let lag = |column: usize| {
+            (column.saturating_sub(270).min(850_usize.saturating_sub(column)) / 2).min(margin as usize / 3)
+        };
+        let source = |column: usize| column + lag(column);
+        let columns =
+            Vec::from_iter((0..(scan.width + margin) as usize).map(|at| source(at.saturating_sub(margin as usize))));
         let rows = scan.pixels.chunks(scan.width as usize);
         scan.pixels = rows
-            .flat_map(|row| [&vec![row[0]; margin as usize][..], row].concat())
+            .flat_map(|row| columns.iter().map(move |column| row[*column]))
             .collect();
         scan.width += margin;
         for (sample, strip) in (1..).zip(scan.strips(&Geometry::default()).unwrap()) {

@@ -145,6 +145,7 @@ rules! {
     V7 PassesFollowVehicles "Records form a vehicle before they name containers, and a suspicion counts for every container that it may concern.",
     V7 DevicesProveHealth "Records are intervals and carry their device's faults, and a portal's own alarm is a radiation alarm.",
     V7 TransportsAgree "Live passes and reassignments get the same safeguards as files.",
+    V7 CopiesSurviveCropping "Images carry a sketch of their container, which reveals cropped copies and confirms a doubtful match.",
     V7 TrialLanesSatisfyNothing "Beside an enforcing lane, an observe-only lane is never advised, and binds only through radiation or a person's verdict.",
     V7 DoubtsSuspendReleases "A report or scan that casts doubt on a release suspends it, also if it was refused or belongs to the previous visit.",
     V7 GoodsTextIsRead "Rules use the goods and codes that a description names, without its stock phrases. Descriptions can be longer.",

@@ -222,6 +222,9 @@ impl Ledger {
         if self.is_rule_active(Rule::PassesFollowVehicles) {
             self.scans.traffic.put_vehicles(out.part("scans"));
         }
+        if self.is_rule_active(Rule::CopiesSurviveCropping) {
+            self.scans.put_sketches(out.part("scans"));
+        }
         if self.is_rule_active(Rule::ScansAreWaived) {
             self.scan_waivers.put(out.part("targeting"));
         }
@@ -457,6 +460,9 @@ impl Canonical for Ledger {
         }
         if ledger.is_rule_active(Rule::PassesFollowVehicles) {
             ledger.scans.traffic.take_vehicles(reader)?;
+        }
+        if ledger.is_rule_active(Rule::CopiesSurviveCropping) {
+            ledger.scans.take_sketches(reader)?;
         }
         if ledger.is_rule_active(Rule::ScansAreWaived) {
             ledger.scan_waivers = Canonical::take(reader)?;

@@ -7,19 +7,21 @@ use crate::freight::equipment::EquipmentId;
 use crate::screening::inspection::Inspection;
 use crate::screening::scans::{FIRST_SCAN_PASS, RecordedScan};
 use crate::sensing::evidence::{Evidence, Modality};
-use crate::sensing::scan::{Fingerprint, ImageSetup, Origin, Scan, StreamedParts, VehicleClues};
+use crate::sensing::scan::{CopyClues, Fingerprint, ImageSetup, ImageSketch, Origin, Scan, VehicleClues};
 
 /// Both types below are encoded directly before a `bool`, which never starts with these bytes.
 const TAG: u8 = 0x80;
 const COUNTS_TAG: u8 = 0x81;
+const SKETCH_TAG: u8 = 0x82;
 
 /// Identifies a called-up pass's image and portal counts, which are no copies. A copy is recorded as a scan instead.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct PassFingerprints {
     /// False for a pass from before cluster version 7.
     pub(crate) is_checked: bool,
     pub(crate) image: Option<Fingerprint>,
     pub(crate) counts: Option<Digest>,
+    pub(crate) sketch: Option<ImageSketch>,
 }
 
 impl PassFingerprints {
@@ -27,24 +29,27 @@ impl PassFingerprints {
         is_checked: true,
         image: None,
         counts: None,
+        sketch: None,
     };
 
     pub(crate) fn of(scan: &Scan) -> Self {
         Self {
             is_checked: true,
             image: scan.fingerprint,
-            counts: scan.streamed.counts,
+            counts: scan.copy_clues.counts,
+            sketch: scan.copy_clues.sketch.clone(),
         }
     }
 
-    pub(crate) fn is_empty(self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.image.is_none() && self.counts.is_none()
     }
 
     /// Returns the record that the lane proposed for the pass.
-    pub(crate) fn to_scan(self, lane: LaneId, pass: (InspectionNo, PassNo), equipment: &EquipmentId) -> Scan {
+    pub(crate) fn to_scan(&self, lane: LaneId, pass: (InspectionNo, PassNo), equipment: &EquipmentId) -> Scan {
         let mut scan = Scan::of_live_pass(lane, pass, equipment.clone(), self.image);
-        scan.streamed.counts = self.counts;
+        scan.copy_clues.counts = self.counts;
+        scan.copy_clues.sketch.clone_from(&self.sketch);
         scan
     }
 }
@@ -53,6 +58,7 @@ impl Canonical for PassFingerprints {
     fn put(&self, out: &mut Vec<u8>) {
         put_tagged(TAG, &self.is_checked.then_some(self.image), out);
         put_tagged(COUNTS_TAG, &self.counts, out);
+        put_tagged(SKETCH_TAG, &self.sketch, out);
     }
 
     fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
@@ -61,6 +67,7 @@ impl Canonical for PassFingerprints {
             is_checked: image.is_some(),
             image: image.flatten(),
             counts: take_tagged(COUNTS_TAG, "pass counts", from)?,
+            sketch: take_tagged(SKETCH_TAG, "pass sketch", from)?,
         })
     }
 }
@@ -127,10 +134,10 @@ impl RecordedScan {
         self.copy_of.is_some()
             && match sensor {
                 _ if self.scan.origin.scanner().is_some() => true,
-                Modality::Radiation => self.scan.streamed.counts_are_copied,
+                Modality::Radiation => self.scan.copy_clues.counts_are_copied,
                 // An external algorithm may have scored the image.
                 Modality::Radiography | Modality::RadiographyAbove | Modality::Custom(_) => {
-                    self.scan.streamed.image_is_copied
+                    self.scan.copy_clues.image_is_copied
                 }
                 _ => false,
             }
@@ -151,7 +158,7 @@ impl Scan {
             id,
             revision: id,
             clues: VehicleClues::default(),
-            streamed: StreamedParts::default(),
+            copy_clues: CopyClues::default(),
             origin: Origin::Lane(lane),
             limited_to: None,
             captured_at: Timestamp::ZERO,

@@ -11,3 +11,4 @@ pub(crate) mod modality;
 pub mod model;
 pub mod reading;
 pub mod scan;
+mod sketch;

@@ -9,6 +9,9 @@ use crate::base::id::{DeviceId, Digest, LaneId, TerminalId, Timestamp};
 use crate::base::version::Version;
 use crate::freight::equipment::EquipmentId;
 use crate::sensing::evidence::{Evidence, Modality};
+use crate::sensing::sketch::Likeness;
+#[doc(hidden)]
+pub use crate::sensing::sketch::{ImageSketch, SketchRow};
 
 /// The maximum number of files per record.
 pub const FILES_MAX: usize = 64;
@@ -20,6 +23,9 @@ pub const FINDINGS_MAX: usize = 32;
 pub const NAMES_MAX: usize = 32;
 /// Fingerprints within this Hamming distance count as the same image. See `docs/adr/scans.md` for the measurement.
 const MAX_DUPLICATE_DISTANCE: u32 = 128;
+/// The limit for images whose sketches are unrelated. Blank areas give two images up to 192 equal bits. The other 320 come this
+/// close by chance once in 10^12 times, but within [`MAX_DUPLICATE_DISTANCE`] once in 5,000.
+const MAX_UNCONFIRMED_DISTANCE: u32 = 96;
 
 /// The configuration of an installed scanner or portal, which delivers records but accepts no commands.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -249,7 +255,22 @@ impl Fingerprint {
 
     /// Returns whether both fingerprints identify the same image, possibly mirrored.
     pub fn matches(&self, other: &Self) -> bool {
-        self.distance(other).min(self.distance(&other.mirrored())) <= MAX_DUPLICATE_DISTANCE
+        self.distance_either_way(other) <= MAX_DUPLICATE_DISTANCE
+    }
+
+    fn distance_either_way(&self, other: &Self) -> u32 {
+        self.distance(other).min(self.distance(&other.mirrored()))
+    }
+}
+
+/// Returns whether two images are the same, possibly cropped, scaled or mirrored. If either has no sketch, as before
+/// cluster version 7, the fingerprints decide alone.
+#[doc(hidden)]
+pub fn is_same_image(one: (&Fingerprint, Option<&ImageSketch>), other: (&Fingerprint, Option<&ImageSketch>)) -> bool {
+    match one.1.zip(other.1).map(|(left, right)| left.likeness(right)) {
+        Some(Likeness::SameExposure) => true,
+        Some(Likeness::SameObjects) | None => one.0.matches(other.0),
+        Some(Likeness::Unrelated) => one.0.distance_either_way(other.0) <= MAX_UNCONFIRMED_DISTANCE,
     }
 }
 
@@ -276,10 +297,12 @@ pub struct VehicleClues {
 }
 canonical!(struct VehicleClues { span, payload_kg, trial });
 
-/// Lets a live pass, which is one record, be checked for copies sensor by sensor. Empty for files, and before cluster
-/// version 7.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct StreamedParts {
+/// What the search for copies uses besides the fingerprint. Empty before cluster version 7. Files have only the sketch.
+/// The other fields let a live pass, which is one record, be checked sensor by sensor.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct CopyClues {
+    /// The sketch of the fingerprinted image, if it shows a container.
+    pub sketch: Option<ImageSketch>,
     /// The digest of the portal's counts, if they are too many to recur by chance.
     pub counts: Option<Digest>,
     /// Whether another container had these counts. Set by the ledger.
@@ -287,7 +310,7 @@ pub struct StreamedParts {
     /// Whether another visit had this image. Set by the ledger.
     pub image_is_copied: bool,
 }
-canonical!(struct StreamedParts { counts, counts_are_copied, image_is_copied });
+canonical!(struct CopyClues { sketch, counts, counts_are_copied, image_is_copied });
 
 /// A scan record for one of the containers that it covers.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -298,8 +321,8 @@ pub struct Scan {
     pub revision: Digest,
     /// Helps to match the record to a vehicle.
     pub clues: VehicleClues,
-    /// The parts of a live pass that can be copies.
-    pub streamed: StreamedParts,
+    /// Helps to recognise copies.
+    pub copy_clues: CopyClues,
     /// The scanner or lane that made the scan.
     pub origin: Origin,
     /// The terminal to which the sender is restricted; `None` for the whole port. From cluster version 6, a lane that
@@ -329,14 +352,14 @@ pub struct Scan {
 
 /// Later fields go between `revision` and `origin`, with tags from 0x80.
 const CLUES_TAG: u8 = 0x80;
-const STREAMED_TAG: u8 = 0x81;
+const COPY_CLUES_TAG: u8 = 0x81;
 
 impl Canonical for Scan {
     fn put(&self, out: &mut Vec<u8>) {
         self.id.put(out);
         self.revision.put(out);
         put_tagged(CLUES_TAG, &self.clues, out);
-        put_tagged(STREAMED_TAG, &self.streamed, out);
+        put_tagged(COPY_CLUES_TAG, &self.copy_clues, out);
         self.origin.put(out);
         self.limited_to.put(out);
         self.captured_at.put(out);
@@ -356,7 +379,7 @@ impl Canonical for Scan {
             id: Canonical::take(from)?,
             revision: Canonical::take(from)?,
             clues: take_tagged(CLUES_TAG, "vehicle clues", from)?,
-            streamed: take_tagged(STREAMED_TAG, "streamed parts", from)?,
+            copy_clues: take_tagged(COPY_CLUES_TAG, "copy clues", from)?,
             origin: Canonical::take(from)?,
             limited_to: Canonical::take(from)?,
             captured_at: Canonical::take(from)?,
@@ -400,7 +423,7 @@ impl Scan {
     /// Returns whether binaries older than 0.7.0 would fail to decode this scan.
     pub(crate) fn needs_version_7(&self) -> bool {
         self.clues != VehicleClues::default()
-            || self.streamed != StreamedParts::default()
+            || self.copy_clues != CopyClues::default()
             || self.findings.iter().any(|item| item.code.min_version() == Version::V7)
     }
 
@@ -418,11 +441,15 @@ impl Scan {
         })
     }
 
-    /// Returns whether both scans have matching image fingerprints.
+    /// Returns whether both scans have the same image.
     pub(crate) fn has_same_image_as(&self, other: &Self) -> bool {
-        self.fingerprint
-            .zip(other.fingerprint)
-            .is_some_and(|(own, other)| own.matches(&other))
+        let images = self.image_identity().zip(other.image_identity());
+        images.is_some_and(|(own, other)| is_same_image(own, other))
+    }
+
+    /// Returns the fingerprint and the sketch, for [`is_same_image`].
+    pub(crate) fn image_identity(&self) -> Option<(&Fingerprint, Option<&ImageSketch>)> {
+        Some((self.fingerprint.as_ref()?, self.copy_clues.sketch.as_ref()))
     }
 
     /// Returns whether this is a notice: a stand-in for a portal alarm or scan that had no valid container number and

@@ -90,7 +90,7 @@ fn scan_record(port: &Port, seed: u8, container: &str) -> Scan {
             signed: true,
         },
         clues: Default::default(),
-        streamed: Default::default(),
+        copy_clues: Default::default(),
         limited_to: None,
         captured_at: port.ledger.now(),
         // The container number as the scanner read it.

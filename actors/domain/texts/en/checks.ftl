@@ -9,6 +9,7 @@ check-goods-passed = The declared contents were scored, and no document contradi
 check-goods-unmatched = Some of the manifest's goods match the other documents by neither code nor description.
 check-identity-assigned = The record was assigned to this container by an officer, or by its time or number.
 check-identity-passed = The number reported at the lane matches { $container }.
+check-image-partly-opaque = The beam did not penetrate { $percent } % of the load. { $result }
 check-image-passed = The image was scored against the declaration and the policy's limits.
 check-image-read = The image was scored against the declaration, and an analyst found it clear.
 check-inconclusive = The measurement is inconclusive for this load.

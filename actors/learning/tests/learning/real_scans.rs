@@ -144,6 +144,24 @@ fn darken(strips: &mut [ImageStrip], region: &PixelBox, areal_mass: impl Fn(u32)
     }
 }
 
+/// Returns whether the median pixel of a region is at most grey level 3 of 255. An 8-bit image shows little there.
+fn is_black(strips: &[ImageStrip], region: &PixelBox) -> bool {
+    let mut behind = Vec::<u16>::new();
+    for strip in strips {
+        let columns = (strip.first_column..).zip(strip.energies[0].pixels.chunks_exact(strip.height as usize));
+        for (_, pixels) in columns.filter(|(column, _)| region.columns.contains(column)) {
+            behind.extend(
+                pixels
+                    .iter()
+                    .take(region.rows.end as usize)
+                    .skip(region.rows.start as usize),
+            );
+        }
+    }
+    behind.sort_unstable();
+    f64::from(behind[behind.len() / 2]) < 3.5 * f64::from(TRANSMISSION_FULL) / 255.0
+}
+
 #[test]
 #[ignore = "slow: statistics"]
 fn slabs_in_the_air_ducts_of_real_reefers_are_found_with_and_without_a_load() {
@@ -228,6 +246,7 @@ fn detects_objects_in_penetrable_loads_with_few_false_positives() {
     let Some(loads) = load_held_out(&["laden"]) else { return };
     let model = shipped_model();
     let [mut penetrated, mut opaque] = [(); 2].map(|()| (Vec::new(), Vec::new()));
+    let (mut on_black, mut elsewhere) = (Vec::new(), Vec::new());
     for (seed, real) in (0..).zip(&loads) {
         let result = interpret(&real.strips, &real.manifest, &model);
         let (compliant, trials) = if result.ability == DetectionCapability::Shielded {
@@ -243,10 +262,12 @@ fn detects_objects_in_penetrable_loads_with_few_false_positives() {
                 columns: left..right,
                 rows: top..bottom,
             };
-            trials.push(Trial::new(
-                interpret(&projected.strips, &real.manifest, &model),
-                &object,
-            ));
+            let trial = Trial::new(interpret(&projected.strips, &real.manifest, &model), &object);
+            match is_black(&real.strips, &object) {
+                true => on_black.push(trial.is_detected()),
+                false => elsewhere.push(trial.is_detected()),
+            }
+            trials.push(trial);
         }
     }
     eprintln!("opaque loads, all held: {} of {}", opaque.0.len(), loads.len());
@@ -259,6 +280,8 @@ fn detects_objects_in_penetrable_loads_with_few_false_positives() {
         "objects found in penetrated loads",
         penetrated.1.iter().map(Trial::is_detected),
     );
+    report_rate("objects found on black, in all loads", on_black.into_iter());
+    report_rate("objects found elsewhere, in all loads", elsewhere.into_iter());
     print_roc_curve(&penetrated.0, &penetrated.1);
     assert!(held <= 0.1 && found >= 0.45);
 }

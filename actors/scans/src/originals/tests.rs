@@ -1,3 +1,4 @@
+use std::collections::BTreeMap;
 use std::io::Cursor;
 use std::path::{Path, PathBuf};
 
@@ -8,6 +9,7 @@ use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::Digest;
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::policy::FindingRule;
+use portcullis_domain::scan::is_same_image;
 use portcullis_test_support::Missing;
 
 use super::*;
@@ -255,69 +257,79 @@ fn reads_dual_energy_from_two_files_or_pages_only_if_configured() {
     );
 }
 
-#[test]
-#[ignore = "slow: scanners"]
-fn fingerprints_of_sampled_real_scans_are_distinct_and_match_copies() {
-    let Some(scans) = real_scans("") else { return };
-    let hash_of = |bytes: &[u8]| fingerprint::compute(&Scan::read(bytes).unwrap());
-    let hashes = Vec::from_iter(scans.iter().step_by(4).map(|bytes| hash_of(bytes)));
-    for (index, hash) in hashes.iter().enumerate() {
-        assert!(!hashes[..index].iter().any(|other| other.matches(hash)), "scan {index}");
-    }
-    for bytes in scans.iter().step_by(60) {
-        let image = decode_grey(bytes);
-        let half = imageops::thumbnail(&image, image.width() / 2, image.height() / 2);
-        let mirrored = encoded(imageops::flip_horizontal(&image), ImageFormat::Pnm);
-        for copy in [
-            mirrored,
-            encoded(image, ImageFormat::Jpeg),
-            encoded(half, ImageFormat::Pnm),
-        ] {
-            assert!(
-                hash_of(&copy).matches(&hash_of(bytes)),
-                "{}",
-                hash_of(&copy).distance(&hash_of(bytes))
-            );
-        }
-    }
+type ImageIdentity = (Fingerprint, Option<ImageSketch>);
+
+fn identity_of(file: &[u8]) -> ImageIdentity {
+    let scan = Scan::read(file).unwrap();
+    (fingerprint::compute(&scan), fingerprint::sketch(&scan))
+}
+
+fn is_copy(one: &ImageIdentity, other: &ImageIdentity) -> bool {
+    is_same_image((&one.0, one.1.as_ref()), (&other.0, other.1.as_ref()))
+}
+
+/// Returns edited copies of an image, each saved as JPEG at quality 75.
+fn edited_copies(file: &[u8]) -> [(&'static str, ImageIdentity); 5] {
+    let image = decode_grey(file);
+    let (width, height) = image.dimensions();
+    let cropped =
+        |left, top| imageops::crop_imm(&image, left, top, width - width / 50, height - height / 50).to_image();
+    let resized = |percent: u32| {
+        let (width, height) = (width * percent / 100, height * percent / 100);
+        imageops::resize(&image, width, height, imageops::FilterType::Triangle)
+    };
+    [
+        ("2 % cut off left and below", cropped(width / 50, 0)),
+        ("2 % cut off right and above", cropped(0, height / 50)),
+        ("halved", resized(50)),
+        ("scaled to 70 %", resized(70)),
+        ("mirrored", imageops::flip_horizontal(&image)),
+    ]
+    .map(|(edit, copy)| (edit, identity_of(&encoded(copy, ImageFormat::Jpeg))))
 }
 
 #[test]
+fn cropped_copies_of_a_sample_match_it_but_not_the_other_sample() {
+    let [honest, hidden] = ["honest.png", "hidden.png"].map(|name| identity_of(&sample_file(name)));
+    assert!(!is_copy(&honest, &hidden));
+    for (edit, copy) in &edited_copies(&sample_file("honest.png"))[..2] {
+        assert!(is_copy(copy, &honest) && !is_copy(copy, &hidden), "{edit}");
+    }
+}
+
+/// The thresholds were chosen on every other run of ten scans. The copies are made from the remaining ones.
+#[test]
 #[ignore = "slow: scanners"]
-fn fingerprints_of_all_real_scans_are_distinct_and_match_copies() {
+fn edited_copies_of_real_scans_are_recognised_without_a_false_match() {
     let Some(scans) = real_scans("") else { return };
-    let hash_of = |bytes: &[u8]| fingerprint::compute(&Scan::read(bytes).unwrap());
-    let hashes = Vec::from_iter(scans.iter().map(|bytes| hash_of(bytes)));
-    let (mut nearest, mut matched) = (u32::MAX, [0; 6]);
-    for (index, (bytes, hash)) in scans.iter().zip(&hashes).enumerate() {
-        assert!(!hashes[..index].iter().any(|other| other.matches(hash)), "scan {index}");
-        nearest = hashes[..index]
-            .iter()
-            .map(|other| other.distance(hash))
-            .fold(nearest, u32::min);
-        if index % 4 > 0 {
-            continue;
-        }
-        let image = decode_grey(bytes);
-        let (width, height) = image.dimensions();
-        let cropped =
-            |permille: u32| imageops::crop_imm(&image, 0, 0, width - width * permille / 1000, height).to_image();
-        let recompressed = decode_grey(&encoded(image.clone(), ImageFormat::Jpeg));
-        let half = imageops::thumbnail(&image, width / 2, height / 2);
-        let copies = [
-            imageops::flip_horizontal(&image),
-            recompressed,
-            half,
-            cropped(5),
-            cropped(10),
-            cropped(20),
-        ];
-        for (count, copy) in matched.iter_mut().zip(copies) {
-            *count += usize::from(hash_of(&encoded(copy, ImageFormat::Pnm)).matches(hash));
+    let originals = Vec::from_iter(scans.iter().map(|file| identity_of(file)));
+    for (index, original) in originals.iter().enumerate() {
+        let is_taken_for_it = |other: &ImageIdentity| is_copy(other, original) || other.0.matches(&original.0);
+        assert!(!originals[..index].iter().any(is_taken_for_it), "scan {index}");
+    }
+    let held_out = Vec::from_iter((0..scans.len()).filter(|index| index / 10 % 2 == 1));
+    let mut recognised = BTreeMap::<&str, (usize, usize)>::new();
+    for &index in &held_out {
+        for (edit, copy) in edited_copies(&scans[index]) {
+            let matched = Vec::from_iter((0..scans.len()).filter(|other| is_copy(&copy, &originals[*other])));
+            assert!(
+                matched.iter().all(|other| *other == index),
+                "scan {index}, {edit}: {matched:?}"
+            );
+            let (with_sketch, by_fingerprint) = recognised.entry(edit).or_default();
+            *with_sketch += matched.len();
+            *by_fingerprint += usize::from(copy.0.matches(&originals[index].0));
         }
     }
-    println!("nearest pair: {nearest} bits; mirrored, recompressed, halved, cropped by 0.5, 1 and 2 %: {matched:?}");
-    assert_eq!(matched[..3], [scans.len().div_ceil(4); 3]);
+    let (count, total) = (scans.len(), held_out.len());
+    println!(
+        "no false match among {} pairs of {count} scans",
+        count * (count - 1) / 2
+    );
+    for (edit, (with_sketch, by_fingerprint)) in &recognised {
+        println!("{edit}: {with_sketch} of {total} recognised; {by_fingerprint} by the fingerprint alone");
+    }
+    assert!(recognised.values().all(|(found, _)| 100 * found >= 85 * total));
 }
 
 #[test]

@@ -2,9 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use portcullis_detectors::fingerprint::{of_strips, sketch_of_strips};
 use portcullis_domain::evidence::{Modality, ThreatFamily};
 use portcullis_domain::id::Digest;
 use portcullis_domain::reading::{ImageStrip, ReadingContent, TRANSMISSION_FULL};
+use portcullis_domain::scan::is_same_image;
 use portcullis_simulator::goods::CATALOGUE;
 use portcullis_simulator::{CargoModel, ConcealedItem, PixelBox, ReadingSource, ScanCondition, SensorSet, Visit};
 
@@ -316,13 +318,12 @@ fn images_of_different_visits_are_not_taken_for_copies() {
     {
         let source = ReadingSource::new(SEED, SensorSet::Full).with_cargo(cargo);
         let images = plan.visits().iter().map(|visit| strips(source, view, visit));
-        let fingerprints =
-            Vec::from_iter(images.map(|image| portcullis_detectors::fingerprint::of_strips(&image).unwrap()));
-        for (index, image) in fingerprints.iter().enumerate() {
-            assert!(
-                !fingerprints[..index].iter().any(|earlier| earlier.matches(image)),
-                "{cargo:?} {view} {index}"
-            );
+        let identities = Vec::from_iter(images.map(|image| (of_strips(&image).unwrap(), sketch_of_strips(&image))));
+        for (index, (fingerprint, sketch)) in identities.iter().enumerate() {
+            for (earlier, earlier_sketch) in &identities[..index] {
+                let is_copy = is_same_image((earlier, earlier_sketch.as_ref()), (fingerprint, sketch.as_ref()));
+                assert!(!is_copy && !earlier.matches(fingerprint), "{cargo:?} {view} {index}");
+            }
         }
     }
 }

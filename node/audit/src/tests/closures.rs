@@ -32,7 +32,7 @@ fn visit_whose_scan_moved_to_its_container_is_not_noted_as_unreleased() {
             signed: false,
         },
         clues: Default::default(),
-        streamed: Default::default(),
+        copy_clues: Default::default(),
         limited_to: None,
         captured_at: driver.now,
         named: SUSPECT.parse().unwrap(),

@@ -74,7 +74,7 @@ fn log_with_salted_record(key_seed: u8, salts: ScanSalts, change: fn(&mut Scan))
             signed: true,
         },
         clues: Default::default(),
-        streamed: Default::default(),
+        copy_clues: Default::default(),
         limited_to: None,
         captured_at: driver.now,
         named: SUSPECT.parse().unwrap(),

@@ -160,7 +160,7 @@ impl Terminal {
                     signed: true,
                 },
                 clues: Default::default(),
-                streamed: Default::default(),
+                copy_clues: Default::default(),
                 limited_to: None,
                 captured_at,
                 // The container number as the scanner read it.

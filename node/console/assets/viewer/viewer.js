@@ -142,6 +142,8 @@ export class Viewer extends EventTarget {
   showMark(id) {
     const mark = this.#findMark(id);
     if (!mark) return false;
+    // A minor mark is visible only while its list is unfolded.
+    document.querySelector(`.minor-marks:not([inert] *):has([href="#${CSS.escape(id)}"])`)?.setAttribute('open', '');
     this.showView(mark.pane);
     mark.pane.frame(mark.box);
     mark.pane.film.scrollIntoView({ block: 'nearest' });

@@ -15,7 +15,7 @@ pub(crate) struct Geometry {
     /// Millimetres per column and per row.
     pitch: [f64; 2],
     /// Left, top, width and height, in pixels. `None` if no container was located.
-    container: Option<[f64; 4]>,
+    pub(super) container: Option<[f64; 4]>,
     /// The container's front is at the right.
     mirrored: bool,
 }

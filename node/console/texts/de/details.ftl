@@ -42,6 +42,7 @@ detail-check-goods-passed = Der angemeldete Inhalt wurde bewertet, und kein Doku
 detail-check-goods-unmatched = Einige Waren des Manifests passen weder nach Warennummer noch nach Beschreibung zu den anderen Dokumenten.
 detail-check-identity-assigned = Die Messung wurde diesem Container von Hand oder nach Zeit oder Nummer zugeordnet.
 detail-check-identity-passed = Die an der Spur gemeldete Nummer passt zu { $container }.
+detail-check-image-partly-opaque = Der Strahl hat { $percent } % der Ladung nicht durchdrungen. { $result }
 detail-check-image-passed = Das Bild wurde anhand der Anmeldung und der Grenzwerte bewertet.
 detail-check-image-read = Das Bild wurde anhand der Anmeldung bewertet und in der Bildauswertung als unauffällig beurteilt.
 detail-check-inconclusive = Die Messung ist bei dieser Ladung nicht aussagekräftig.

@@ -6,6 +6,11 @@ film-failed = Das Bild konnte nicht geladen werden.
 film-blocked = Der Fingerprinting-Schutz dieses Browsers würde es verfälschen. Erlauben Sie Canvas-Daten für diese Seite, oder schalten Sie privacy.resistFingerprinting aus.
 probe-from-front = { $metres } m von vorn, { $through } % Transmission
 place-in-image = { $left } m vom linken Bildrand, { $top } m vom oberen
+minor-marks = { $count ->
+    [one] 1 schwache Marke
+   *[other] { $count } schwache Marken
+    }
+shading-legend = Eingefärbt: nicht durchstrahlt
 mark-saved = Die Marke ist gespeichert.
 mark-comments-missing = Die Bemerkungen zu den Marken der Bildauswertung konnten nicht geladen werden. Laden Sie die Seite neu.
 request-failed = Der Knoten hat nicht geantwortet. Ihre Eingaben bleiben erhalten; versuchen Sie es erneut.

@@ -6,6 +6,11 @@ film-failed = The image could not be loaded.
 film-blocked = This browser's fingerprinting protection would falsify it. Allow canvas data for this site, or turn off privacy.resistFingerprinting.
 probe-from-front = { $metres } m from the front, { $through }% transmission
 place-in-image = { $left } m from the left edge of the image, { $top } m from its top
+minor-marks = { $count ->
+    [one] 1 minor mark
+   *[other] { $count } minor marks
+    }
+shading-legend = Shaded: not penetrated
 mark-saved = The mark is saved.
 mark-comments-missing = The comments on the analysts' marks could not be loaded. Reload the page.
 request-failed = The node did not answer. Your input is kept; try again.

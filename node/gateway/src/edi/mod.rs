@@ -86,6 +86,12 @@ struct Gateway<'a> {
     output: RefCell<&'a mut Output>,
 }
 
+/// Fails if the gateway would not start with the partner file `file`.
+#[doc(hidden)]
+pub fn check_settings(file: &Path) -> Result<(), Failure> {
+    Settings::load(file).map(drop)
+}
+
 /// Runs `portcullis edi`.
 pub async fn run(global: &GlobalOptions, output: &mut Output, command: &EdiCommand) -> Result<Exit, Failure> {
     let EdiCommand::Run {

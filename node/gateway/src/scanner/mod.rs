@@ -90,6 +90,12 @@ Example:
     },
 }
 
+/// Fails if the gateway would not start with the configuration in `file`.
+#[doc(hidden)]
+pub fn check_settings(file: &Path) -> Result<(), Failure> {
+    Settings::load(file).map(drop)
+}
+
 /// Runs a scanner gateway command.
 pub async fn run(global: &GlobalOptions, output: &mut Output, command: &GatewayCommand) -> Result<Exit, Failure> {
     match command {

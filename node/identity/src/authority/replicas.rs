@@ -79,9 +79,9 @@ impl Authority {
         Ok(())
     }
 
-    /// Certifies a P-256 key, given as DER `SubjectPublicKeyInfo`, with the hosts of the latest certificate of `name`.
+    /// Certifies a P-256 key, given as DER `SubjectPublicKeyInfo`, with the hosts and lifetime of `name`'s latest certificate.
     /// Returns the certificate and the CA's, in PEM format. Fails if that latest certificate is revoked.
-    pub fn renew_for_key(&self, name: &Name, public_key: &[u8], lifetime: Duration) -> Result<String, FileError> {
+    pub fn renew_for_key(&self, name: &Name, public_key: &[u8], min_lifetime: Duration) -> Result<String, FileError> {
         let last = self.last_issued(name)?;
         if last.revoked {
             return Err(file_error(&self.folder, format!("{name} is revoked")));
@@ -90,7 +90,9 @@ impl Authority {
         let key = point.ok().map(|point| RequestedKey(point.raw_bytes().to_vec()));
         let key = key.filter(|key| key.0.len() == PUBLIC_KEY_BYTES && key.subject_public_key_info() == public_key);
         let key = key.ok_or_else(|| file_error(&self.folder, format!("the request of {name} has no P-256 key")))?;
-        Ok(self.certify(name, &last.hosts, lifetime, &key)?.pem)
+        Ok(self
+            .certify(name, &last.hosts, last.lifetime.max(min_lifetime), &key)?
+            .pem)
     }
 }
 

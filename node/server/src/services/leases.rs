@@ -74,13 +74,19 @@ impl GrpcServices {
 
     /// Checks that the caller has a role with which it can run the service, unless a forwarding node has done so.
     fn authorize_claim(&self, rpc: &RpcContext, service: pb::LeasedService) -> Result<(), Status> {
-        let roles: &[Role] = match service {
-            pb::LeasedService::ScannerGateway => SCAN_SUBMITTERS,
-            pb::LeasedService::EdiGateway => &[Role::System, Role::Operator],
-            pb::LeasedService::Worker => &[Role::Worker],
+        let (roles, name_after_setup): (&[Role], _) = match service {
+            pb::LeasedService::ScannerGateway => (SCAN_SUBMITTERS, "system/gateway"),
+            pb::LeasedService::EdiGateway => (&[Role::System, Role::Operator], "system/documents"),
+            pb::LeasedService::Worker => (&[Role::Worker], "system/worker"),
             pb::LeasedService::Unspecified => return Err(status::invalid(&InvalidField::missing("service"))),
         };
         let is_forwarded_by_node = rpc.caller.passed_on && rpc.caller.authenticated_name().is_none();
+        // Terminals and devices have these roles too, and must not stop an office's services by taking their leases.
+        let is_other_name = rpc.caller.authenticated_name().is_some_and(|name| name.to_string() != name_after_setup);
+        if is_other_name && self.core.consensus.with_ledger(|ledger| ledger.installation_version() > 0) {
+            let message = format!("only {name_after_setup} may hold this lease; run a further gateway without --member");
+            return Err(status::denied(Code::PermissionDenied, "NOT_PERMITTED", &message));
+        }
         if is_forwarded_by_node || self.core.access.has_role(&rpc.caller, roles) {
             return Ok(());
         }

@@ -15,7 +15,7 @@ use crate::output::print_stderr;
 
 /// An operator creates this file to accept a new, empty destination. Unlike a command-line flag, the file also applies
 /// to backups run by the systemd timer or the worker. The next backup deletes it.
-const NEW_STORE_MARKER: &str = "portcullis-new-store";
+pub(crate) const NEW_STORE_MARKER: &str = "portcullis-new-store";
 const PROBE_INTERVAL: Duration = Duration::from_secs(2);
 const PROBE_TIMEOUT: Duration = Duration::from_secs(60);
 

@@ -25,7 +25,7 @@ pub(crate) fn scan_events() -> Vec<Event> {
             signed: true,
         },
         clues: Default::default(),
-        streamed: Default::default(),
+        copy_clues: Default::default(),
         limited_to: None,
         captured_at: Timestamp(900),
         // The container number as the scanner read it.

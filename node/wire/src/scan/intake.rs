@@ -32,7 +32,7 @@ impl Submission {
                 signed,
             },
             clues: VehicleClues::default(),
-            streamed: Default::default(),
+            copy_clues: Default::default(),
             limited_to: None,
             captured_at: port_time(self.captured_at_ms),
             named: placeholder_number(id, 0),

@@ -42,7 +42,10 @@ impl Ledger {
                 ..
             } => {
                 self.advance_device_marks(evidence);
-                if let Event::EvidenceRecorded { pass, fingerprints, .. } = event {
+                if let Event::EvidenceRecorded {
+                    pass, ref fingerprints, ..
+                } = event
+                {
                     self.index_called_up_pass(inspection, pass, fingerprints);
                 }
                 self.apply_to_inspection(position, inspection, &actor, event);

@@ -115,7 +115,7 @@ impl Ledger {
                 inspection,
                 pass,
                 ref evidence,
-                fingerprints,
+                ref fingerprints,
                 completes_pass,
             } => match self.called_up_record(inspection, pass, fingerprints) {
                 Some(scan) => ActorBody::live_pass(inspection, scan, evidence.clone()),

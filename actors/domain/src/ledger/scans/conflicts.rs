@@ -21,11 +21,8 @@ impl Ledger {
     /// first, the other may be the copy, so its container gets a notice.
     pub(super) fn stop_holder_of_later_image(&mut self, no: InspectionNo, scan: &Scan) -> Option<()> {
         let holder = self.cases.get(self.cases.get(no)?.scan(scan.id)?.copy_of?)?;
-        let fingerprint = scan.fingerprint?;
         let later = holder.scans.iter().find(|item| {
-            item.scan.fingerprint.is_some_and(|other| other.matches(&fingerprint))
-                && !item.detached
-                && !xray_views(holder.scan_evidence(item)).is_empty()
+            item.scan.has_same_image_as(scan) && !item.detached && !xray_views(holder.scan_evidence(item)).is_empty()
         })?;
         if later.scan.captured_at.millis_since(scan.captured_at) < HEADWAY_MIN_MS
             || later.scan.origin.scanner() != Some(scan.origin.scanner()?)

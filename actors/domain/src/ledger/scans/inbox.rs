@@ -83,6 +83,7 @@ impl Part {
         scan.findings.truncate(FINDINGS_MAX);
         scan.containers = scan.containers.max(proposed.containers.min(2));
         (scan.fingerprint, scan.setup.order) = (proposed.fingerprint, proposed.setup.order);
+        scan.copy_clues.sketch.clone_from(&proposed.copy_clues.sketch);
         if scan.normalised_files().eq(proposed.normalised_files()) {
             scan.files.clone_from(&proposed.files);
         }

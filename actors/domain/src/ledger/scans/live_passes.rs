@@ -217,8 +217,8 @@ impl Ledger {
             self.scans.find_original(&scan, no),
             self.scans.find_original_counts(&scan),
         );
-        scan.streamed.image_is_copied = image_of.is_some();
-        scan.streamed.counts_are_copied = counts_of.is_some();
+        scan.copy_clues.image_is_copied = image_of.is_some();
+        scan.copy_clues.counts_are_copied = counts_of.is_some();
         let analysis = Analysis {
             evidence: evidence.to_vec(),
             manifest,
@@ -233,7 +233,7 @@ impl Ledger {
         &self,
         no: InspectionNo,
         pass: PassNo,
-        fingerprints: PassFingerprints,
+        fingerprints: &PassFingerprints,
     ) -> Option<Scan> {
         let case = self.cases.get(no).filter(|_| !fingerprints.is_empty())?;
         Some(fingerprints.to_scan(case.stage.lane()?, (no, pass), &case.equipment))
@@ -243,7 +243,7 @@ impl Ledger {
         &mut self,
         no: InspectionNo,
         pass: PassNo,
-        fingerprints: PassFingerprints,
+        fingerprints: &PassFingerprints,
     ) {
         if let Some(scan) = self.called_up_record(no, pass, fingerprints) {
             self.scans.index_live_pass(&scan, no, Tier::Release);

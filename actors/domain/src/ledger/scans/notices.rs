@@ -119,7 +119,7 @@ pub(super) fn reports_radiation(code: FindingCode) -> bool {
 
 /// Builds a notice: a scan without files or personal data that refers to the record of `scan`.
 pub(in crate::ledger) fn build_notice(scan: &Scan, id: Digest, findings: Vec<Finding>) -> Scan {
-    Scan {
+    let mut notice = Scan {
         id,
         revision: scan.id,
         limited_to: None,
@@ -131,7 +131,9 @@ pub(in crate::ledger) fn build_notice(scan: &Scan, id: Digest, findings: Vec<Fin
         names: Vec::new(),
         findings,
         ..scan.clone()
-    }
+    };
+    notice.copy_clues.sketch = None;
+    notice
 }
 
 impl Ledger {

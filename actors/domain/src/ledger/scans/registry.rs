@@ -5,7 +5,7 @@ use imbl::{OrdMap, Vector};
 
 use super::lanes::{Installation, LaneCheck};
 use super::traffic::Traffic;
-use crate::base::codec::canonical;
+use crate::base::codec::{Canonical, CodecError, Reader, canonical};
 use crate::base::id::{DeviceId, Digest, InspectionNo, LaneId, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::freight::equipment::EquipmentId;
@@ -15,11 +15,15 @@ use crate::log::event::Event;
 use crate::log::outcome::Answer;
 use crate::screening::policy::Tier;
 use crate::sensing::evidence::{Evidence, Modality};
-use crate::sensing::scan::{CONTAINERS_MAX, Fingerprint, Scan, ScannerSpec, joined_placeholder_number};
+use crate::sensing::scan::{
+    CONTAINERS_MAX, Fingerprint, ImageSketch, Scan, ScannerSpec, is_same_image, joined_placeholder_number,
+};
 
 const SCANNERS_MAX: usize = 1000;
 /// The capacity of the scan index, at about 300 bytes per slot. The oldest slots are evicted first.
 const SLOTS_MAX: usize = 100_000;
+/// Only the latest images keep their sketch, at about 700 bytes each. Older ones are matched by their fingerprint.
+const SKETCHES_MAX: usize = 20_000;
 /// Sentinel revision for a record whose files were lost, so that a resubmission is not treated as a duplicate.
 pub(super) const LOST_REVISION: Digest = Digest([0; 32]);
 const HOUR_MS: u64 = 3600 * 1000;
@@ -115,9 +119,11 @@ pub(super) struct Slot {
     /// The most severe verdict across all revisions.
     pub(super) tier: Tier,
     fingerprint: Option<Fingerprint>,
+    /// None before cluster version 7.
+    sketch: Option<ImageSketch>,
 }
 
-canonical!(struct Slot { inspection, equipment, revision, tier, fingerprint });
+canonical!(struct Slot { inspection, equipment, revision, tier, fingerprint } besides { sketch });
 
 impl Slot {
     /// Whether this slot has the same revision or image as `scan`.
@@ -134,6 +140,8 @@ pub(in crate::ledger) struct Registry {
     slots: OrdMap<(Digest, EquipmentId), Slot>,
     /// The keys of `slots`, in eviction order.
     oldest_first: Vector<(Digest, EquipmentId)>,
+    /// The keys of the slots that got a sketch, in the order in which they lose it.
+    sketched: Vector<(Digest, EquipmentId)>,
     /// Empty before cluster version 6.
     pub(in crate::ledger) traffic: Traffic,
     /// None between commands.
@@ -142,11 +150,28 @@ pub(in crate::ledger) struct Registry {
     pub(super) pass_to_abort: Option<(InspectionNo, LaneId)>,
 }
 
-canonical!(struct Registry { scanners, slots, oldest_first } besides { traffic, lane_check, pass_to_abort });
+canonical!(struct Registry { scanners, slots, oldest_first } besides { sketched, traffic, lane_check, pass_to_abort });
 
 impl Registry {
     pub(in crate::ledger) fn slot_count(&self) -> usize {
         self.slots.len()
+    }
+
+    /// Appends the sketches to a snapshot, after the slots.
+    pub(in crate::ledger) fn put_sketches(&self, out: &mut Vec<u8>) {
+        let sketch_of = |key: &(Digest, EquipmentId)| self.slots.get(key).and_then(|slot| slot.sketch.clone());
+        Vec::from_iter(self.sketched.iter().map(|key| (key.clone(), sketch_of(key)))).put(out);
+    }
+
+    pub(in crate::ledger) fn take_sketches(&mut self, from: &mut Reader<'_>) -> Result<(), CodecError> {
+        let entries: Vec<((Digest, EquipmentId), Option<ImageSketch>)> = Canonical::take(from)?;
+        for (key, sketch) in entries {
+            if let Some(slot) = self.slots.get_mut(&key) {
+                slot.sketch = sketch;
+            }
+            self.sketched.push_back(key);
+        }
+        Ok(())
     }
 
     pub(super) fn slot(&self, id: Digest, scanned_number: &EquipmentId) -> Option<&Slot> {
@@ -189,8 +214,11 @@ impl Registry {
     /// Returns the first other inspection that has the same image under a different record. A record once indexed as an
     /// original is never reported as a copy.
     pub(super) fn find_original(&self, scan: &Scan, no: InspectionNo) -> Option<InspectionNo> {
-        let fingerprint = scan.fingerprint.as_ref()?;
-        let is_same = |slot: &Slot| slot.fingerprint.is_some_and(|other| other.matches(fingerprint));
+        let image = scan.image_identity()?;
+        let is_same = |slot: &Slot| {
+            let fingerprint = slot.fingerprint.as_ref();
+            fingerprint.is_some_and(|other| is_same_image((other, slot.sketch.as_ref()), image))
+        };
         let mut matching: Vec<_> = self.slots.iter().filter(|(_, slot)| is_same(slot)).collect();
         // Only originals are indexed with a fingerprint. A match with this record or this inspection therefore means
         // that `scan` is itself an original.
@@ -205,16 +233,16 @@ impl Registry {
 
     /// Returns the visit of another container for which a portal streamed the same counts.
     pub(super) fn find_original_counts(&self, scan: &Scan) -> Option<InspectionNo> {
-        let (number, slot) = self.slots_of(scan.streamed.counts?).next()?;
+        let (number, slot) = self.slots_of(scan.copy_clues.counts?).next()?;
         (*number != scan.named).then_some(slot.inspection)
     }
 
     /// Indexes the original parts of a live pass. Counts only match exactly, so their digest serves as a record's id.
     pub(super) fn index_live_pass(&mut self, scan: &Scan, no: InspectionNo, tier: Tier) {
-        if scan.fingerprint.is_some() && !scan.streamed.image_is_copied {
+        if scan.fingerprint.is_some() && !scan.copy_clues.image_is_copied {
             self.index_scan(scan, (no, &scan.named), tier, false);
         }
-        if let Some(id) = scan.streamed.counts.filter(|_| !scan.streamed.counts_are_copied) {
+        if let Some(id) = scan.copy_clues.counts.filter(|_| !scan.copy_clues.counts_are_copied) {
             let counts = Scan {
                 id,
                 fingerprint: None,
@@ -295,12 +323,18 @@ impl Registry {
         is_copy: bool,
     ) {
         let key = (scan.id, scan.named.clone());
+        let fingerprint = scan.fingerprint.filter(|_| !is_copy);
+        let sketch = scan.copy_clues.sketch.clone().filter(|_| fingerprint.is_some());
+        if sketch.is_some() && self.slots.get(&key).is_none_or(|known| known.sketch.is_none()) {
+            self.sketched.push_back(key.clone());
+        }
         let slot = Slot {
             inspection,
             equipment: equipment.clone(),
             revision: scan.revision,
             tier: self.slots.get(&key).map_or(tier, |known| known.tier.max(tier)),
-            fingerprint: scan.fingerprint.filter(|_| !is_copy),
+            fingerprint,
+            sketch,
         };
         if self.slots.insert(key.clone(), slot).is_none() {
             self.oldest_first.push_back(key);
@@ -309,6 +343,12 @@ impl Registry {
             && let Some(oldest) = self.oldest_first.pop_front()
         {
             self.slots.remove(&oldest);
+        }
+        if self.sketched.len() > SKETCHES_MAX
+            && let Some(oldest) = self.sketched.pop_front()
+            && let Some(slot) = self.slots.get_mut(&oldest)
+        {
+            slot.sketch = None;
         }
     }
 
@@ -370,5 +410,42 @@ impl Ledger {
             return refuse(RefusalReason::TooMany, "scanner", detail);
         }
         lane.map_or(Ok(()), |lane| self.check_lane_accepts_scanner(lane, spec))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::base::codec::{from_bytes, to_bytes};
+    use crate::base::id::PassNo;
+    use crate::sensing::scan::SketchRow;
+
+    #[test]
+    fn only_the_latest_sketches_are_kept_and_a_snapshot_restores_them() {
+        let row = SketchRow {
+            positive: 1,
+            textured: u32::MAX,
+            faint: u32::MAX,
+        };
+        let sketch = ImageSketch::new(vec![vec![row; 4]]);
+        let (mut registry, container) = (Registry::default(), EquipmentId::new("MSKU1234565").unwrap());
+        let mut index = |number: usize| {
+            let (no, fingerprint) = (InspectionNo(number as u64), Some(Fingerprint([0; 64])));
+            let mut scan = Scan::of_live_pass(LaneId(1), (no, PassNo(1)), container.clone(), fingerprint);
+            scan.copy_clues.sketch = sketch.clone();
+            registry.index_scan(&scan, (no, &container), Tier::Release, false);
+        };
+        // The last image is indexed twice, as after a new revision.
+        (0..=SKETCHES_MAX).chain([SKETCHES_MAX]).for_each(&mut index);
+        let without_sketch = registry.slots.values().filter(|slot| slot.sketch.is_none());
+        assert_eq!(
+            Vec::from_iter(without_sketch.map(|slot| slot.inspection)),
+            [InspectionNo(0)]
+        );
+
+        let (mut restored, mut sketches) = (from_bytes::<Registry>(&to_bytes(&registry)).unwrap(), Vec::new());
+        registry.put_sketches(&mut sketches);
+        restored.take_sketches(&mut Reader::new(&sketches)).unwrap();
+        assert!(restored == registry);
     }
 }

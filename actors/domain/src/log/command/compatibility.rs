@@ -379,6 +379,7 @@ impl CommandBody {
         };
         if let Some(scan) = scan.filter(|scan| scan.needs_version_7()).map(Arc::make_mut) {
             scan.clues = VehicleClues::default();
+            scan.copy_clues.sketch = None;
             scan.findings.retain_mut(downgrade);
         }
         for item in evidence.into_iter().flatten() {

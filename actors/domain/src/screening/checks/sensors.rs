@@ -192,6 +192,18 @@ impl<'a> Measurements<'a> {
     }
 
     pub(super) fn check(&self, sensor: Modality) -> Check {
+        let mut check = self.outcome(sensor);
+        let is_cited =
+            |item: &&Measurement<'_>| item.evidence.modality == sensor && check.evidence.contains(&item.position);
+        let cited = self.items.iter().find(is_cited);
+        if let Some(percent) = cited.and_then(|item| item.finding(FindingCode::NotPenetrated)?.opaque_percent()) {
+            let result = check.detail;
+            check.detail = detail!("check-image-partly-opaque", result, percent);
+        }
+        check
+    }
+
+    fn outcome(&self, sensor: Modality) -> Check {
         let (case, check) = (self.case, self.coverage(sensor));
         let mut own = self.items.iter().filter(|item| item.evidence.modality == sensor);
         if let Some((item, cause)) = own.find_map(|item| Some((item, self.objection(item)?))) {

@@ -38,6 +38,7 @@ pub(super) fn update_from_originals(scan: &mut Scan, originals: &mut Originals) 
             originals.set_order_unknown();
         }
         (scan.setup, scan.fingerprint) = (originals.setup(), originals.fingerprint());
+        scan.copy_clues.sketch = originals.sketch();
     });
     let new_findings = Vec::from_iter(
         originals

@@ -174,7 +174,7 @@ mod tests {
                 lane: LaneId(3),
             },
             clues: Default::default(),
-            streamed: Default::default(),
+            copy_clues: Default::default(),
             limited_to: None,
             captured_at: Timestamp(u64::MAX / 2),
             named: CONTAINER.parse().unwrap(),

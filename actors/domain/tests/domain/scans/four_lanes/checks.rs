@@ -163,6 +163,41 @@ fn an_image_of_another_container_leaves_the_check_open() {
 }
 
 #[test]
+fn the_image_check_states_the_share_that_the_beam_did_not_penetrate() {
+    let mut port = port(Version::NEWEST, None);
+    declare(&mut port, CONTAINER, "M");
+    let (case, mut evidence) = (port.case(CONTAINER), image(&port, "north-1", CLEAN));
+    let share = portcullis_domain::detail!("image-not-penetrated", percent = 12_u32);
+    evidence.findings.push(SampleFinding {
+        sample: SampleNo(1),
+        finding: Finding::typed(FindingCode::NotPenetrated, "image", share),
+    });
+    let record = ScanCommand::Record {
+        inspection: case.no,
+        equipment: id(CONTAINER),
+        scan: Arc::new(scan_record(&port, 1, CONTAINER)),
+        analysis: Analysis {
+            evidence: vec![evidence],
+            manifest: case.manifest_digest(),
+        },
+    };
+    command(&mut port, record);
+    run_pipeline(&mut port, CONTAINER);
+    let checks = port.ledger.checks(&port.case(CONTAINER));
+    let mut stating = checks.iter().filter(|check| {
+        check
+            .detail
+            .to_string()
+            .starts_with("The beam did not penetrate 12 % of the load. ")
+    });
+    assert_eq!(
+        stating.next().map(|check| (check.kind, check.state)),
+        Some((CheckKind::Image, Passed))
+    );
+    assert_eq!(stating.next(), None);
+}
+
+#[test]
 fn one_officer_decides_about_a_dense_load() {
     let mut port = port(Version::NEWEST, None);
     declare(&mut port, CONTAINER, "M");

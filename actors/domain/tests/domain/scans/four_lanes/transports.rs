@@ -2,6 +2,7 @@
 
 use portcullis_domain::command::ActorCommand;
 use portcullis_domain::id::{PassNo, Sequence};
+use portcullis_domain::scan::{ImageSketch, SketchRow, is_same_image};
 
 use super::*;
 
@@ -26,9 +27,23 @@ fn x_ray_site() -> Site {
     site
 }
 
+/// Returns the record of the image with this seed. Seeds from 100 have a sketch, and those from 200 are cropped copies
+/// of the images with 100 less.
+fn image_record(site: &Site, image: u8, container: &str) -> Scan {
+    let mut scan = scan_record(site, image, container);
+    let row = |index: u8| SketchRow {
+        positive: u32::from_le_bytes(Digest::of(&[image % 100, index]).0[..4].try_into().unwrap()),
+        textured: u32::MAX,
+        faint: 0xffff,
+    };
+    scan.copy_clues.sketch = ImageSketch::new(vec![(0..16).map(row).collect()]).filter(|_| image >= 100);
+    scan
+}
+
 fn live_pass(site: &Site, container: &str, pass: PassNo, image: u8, weight: i32) -> ActorBody {
-    let (no, fingerprint) = (site.case(container).no, scan_record(site, image, container).fingerprint);
-    let scan = Scan::of_live_pass(LIVE_LANE, (no, pass), id(container), fingerprint);
+    let (no, record) = (site.case(container).no, image_record(site, image, container));
+    let mut scan = Scan::of_live_pass(LIVE_LANE, (no, pass), id(container), record.fingerprint);
+    scan.copy_clues = record.copy_clues;
     ActorBody::live_pass(
         no,
         scan,
@@ -66,7 +81,7 @@ fn send(site: &mut Site, is_live: bool, container: &str, image: u8, weight: i32)
             id,
             revision: id,
             origin,
-            ..scan_record(site, image, container)
+            ..image_record(site, image, container)
         };
         site.submit(&scan, &[container]);
     }
@@ -109,6 +124,33 @@ fn another_containers_image_needs_a_new_scan_and_an_officer() {
         send(site, second, CONTAINER, 2, CLEAN);
         assert_state(site, Stage::UnderReview, &[Blocker::SuspiciousScan], &[]);
     }
+}
+
+#[test]
+fn a_cropped_copy_is_recognised_by_its_sketch() {
+    for [first, second] in STREAMED {
+        for (image, is_copy) in [(201, true), (102, false)] {
+            let site = &mut x_ray_site();
+            send(site, first, OTHER_CONTAINER, 101, CLEAN);
+            send(site, second, CONTAINER, image, CLEAN);
+            let original = site.case(CONTAINER).scans.first().and_then(|scan| scan.copy_of);
+            assert_eq!(original, is_copy.then_some(site.case(OTHER_CONTAINER).no));
+            assert_eq!(site.may_leave(CONTAINER), !is_copy);
+            site.assert_consistent();
+        }
+    }
+}
+
+#[test]
+fn a_loose_match_of_fingerprints_counts_unless_the_sketches_refute_it() {
+    let site = x_ray_site();
+    let [own, other] = [101, 102].map(|image| image_record(&site, image, CONTAINER).copy_clues.sketch);
+    let matches = |differing_bytes: usize, sketch: Option<&ImageSketch>| {
+        let similar = Fingerprint(std::array::from_fn(|at| if at < differing_bytes { 0xff } else { 0 }));
+        is_same_image((&Fingerprint([0; 64]), sketch), (&similar, own.as_ref()))
+    };
+    assert!(matches(15, None) && matches(15, own.as_ref()) && matches(12, other.as_ref()));
+    assert!(!matches(15, other.as_ref()) && !matches(17, None));
 }
 
 #[test]
@@ -236,7 +278,15 @@ fn records_with_new_content_need_version_7_until_downgraded() {
         from_lane(live_pass(site, CONTAINER, PassNo(1), 1, CLEAN)).required_version(),
         Version::V7
     );
-    let changes: [fn(&mut Scan, &mut Evidence); 3] = [
+    let changes: [fn(&mut Scan, &mut Evidence); 4] = [
+        |scan, _| {
+            let row = SketchRow {
+                positive: 1,
+                textured: u32::MAX,
+                faint: u32::MAX,
+            };
+            scan.copy_clues.sketch = ImageSketch::new(vec![vec![row; 4]]);
+        },
         |scan, _| scan.clues.payload_kg = Some(9000),
         |scan, _| scan.findings.push(Finding::new(FindingCode::PortalAlarm, "alarms", "")),
         |_, evidence| {
@@ -291,7 +341,7 @@ fn stream_all_sensors(site: &mut Site, container: &str, image: u8, counts: u8) {
     site.start_pass(no, LIVE_LANE).unwrap();
     let mut body = live_pass(site, container, site.case(container).passes, image, CLEAN);
     if let ActorBody::RecordPass { scan, .. } = &mut body {
-        Arc::make_mut(scan).streamed.counts = Some(Digest::of(&[counts]));
+        Arc::make_mut(scan).copy_clues.counts = Some(Digest::of(&[counts]));
     }
     site.actor(ActorKey::Lane(LIVE_LANE), body).unwrap();
     site.advance(JOIN_WAIT_MS);
