@@ -160,7 +160,8 @@ impl Installation {
             true => Self::system(),
             false => Self::in_directory(config_dir.parent()?),
         };
-        installation.config_path(SETTINGS_FILE).exists().then_some(installation)
+        let is_own_ca = installation.config_path(CA_DIRECTORY).canonicalize().ok() == ca_directory.canonicalize().ok();
+        (is_own_ca && installation.config_path(SETTINGS_FILE).exists()).then_some(installation)
     }
 
     /// Returns the command line that renews this installation.

@@ -13,7 +13,7 @@ use portcullis_test_support::{Missing, take_cluster_slot};
 
 const INSTALLATION_PAGE: &str = include_str!("../../../docs/first-cluster.md");
 const CERTIFICATES_PAGE: &str = include_str!("../../../docs/certificates.md");
-const BACKUP_PAGE: &str = include_str!("../../../docs/backup.md");
+const WITHOUT_SETUP_PAGE: &str = include_str!("../../../docs/reference/without-setup.md");
 const RECOVERY_PAGE: &str = include_str!("../../../docs/recovery.md");
 
 /// Machine names and the last octet of their IP addresses.
@@ -272,7 +272,7 @@ fn documented_install_revocation_backup_and_recovery_work() {
                 .ok_or("the certificate is still accepted".to_owned())
         });
     }
-    site.run_page(BACKUP_PAGE, None);
+    assert_eq!(site.run_page(WITHOUT_SETUP_PAGE, None).len(), 2);
     site.run_on(
         "node-3",
         "systemctl is-enabled portcullis-backup.timer; ! find /var/lib/portcullis-backup -perm /077 | grep .",
@@ -368,12 +368,22 @@ fn setup_runs_under_systemd_from_the_package_and_from_the_bare_binary() {
         site.run_on(machine, check_permissions).unwrap();
         // Simulate a long outage, after which the certificate is about to expire.
         let check_renewal = "systemctl is-active portcullis-renew.timer; systemctl stop portcullis
-                       portcullis pki renew --dir /etc/portcullis/pki /etc/portcullis/node.pem --days 1
-                       cp /etc/portcullis/node.pem /tmp/old.pem; systemctl start portcullis; portcullis cluster wait --timeout 1m
+                       cp /etc/portcullis/node.pem /tmp/old.pem; portcullis pki renew --dir /etc/portcullis/pki /tmp/old.pem --days 1
+                       cp /tmp/old.pem /etc/portcullis/node.pem; systemctl start portcullis; portcullis cluster wait --timeout 1m
                        ! cmp /etc/portcullis/node.pem /tmp/old.pem";
         site.run_on(machine, check_renewal).unwrap();
     }
     site.run_page(INSTALLATION_PAGE, Some("grow"));
-    site.run_on("node-1", "grep 10.0.0.3:7401 /etc/portcullis/gateway.environment")
-        .unwrap();
+    eventually("the first machine learns of the new members", || {
+        site.run_on(
+            "node-1",
+            "systemctl start portcullis-renew; grep 10.0.0.3:7401 /etc/portcullis/gateway.environment",
+        )
+    });
+    let check_full_member = "systemctl is-enabled portcullis-scanner portcullis-worker portcullis-renew.timer
+                       for file in recovery.key pki/authority.key; do test -s /etc/portcullis/$file; runuser -u portcullis -- test ! -r /etc/portcullis/$file; done
+                       portcullis cluster wait --node 1 --node 2 --node 3 --timeout 1m";
+    for machine in ["node-2", "node-3"] {
+        site.run_on(machine, check_full_member).unwrap();
+    }
 }

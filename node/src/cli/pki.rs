@@ -206,11 +206,14 @@ pub(super) fn run(output: &mut Output, command: PkiCommand) -> Result<Exit, Fail
     // The change must not be lost with this machine, so it does not wait for the next renewal.
     let renewal = std::env::current_exe().and_then(|program| {
         let mut renewal = std::process::Command::new(program);
-        renewal.args(installation.renewal_arguments());
-        renewal.stdout(std::process::Stdio::null()).status()
+        renewal.args(installation.renewal_arguments()).arg("--output=json");
+        renewal.stderr(std::process::Stdio::inherit()).output()
     });
-    if !renewal.is_ok_and(|status| status.success()) {
-        print_stderr("The other members may not have this change yet; see `portcullis setup --renew`.");
+    let result = renewal
+        .ok()
+        .and_then(|output| serde_json::from_slice::<serde_json::Value>(&output.stdout).ok());
+    if result.is_none_or(|result| result["stored"] != true) {
+        print_stderr("The cluster does not have this change yet; `portcullis setup --renew` tries again.");
     }
     Ok(exit)
 }

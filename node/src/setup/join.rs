@@ -164,6 +164,10 @@ pub(super) async fn join(installation: &Installation, args: &SetupArgs, token: &
 
 /// Makes a running node a member of its cluster's installation: a full one with `key`, and otherwise a plain one.
 pub(super) async fn adopt(installation: &Installation, key: Option<&RecoveryKey>) -> anyhow::Result<()> {
+    ensure!(
+        configuration::has_data(installation)?,
+        "this machine's node has no data; start it first, or use --join"
+    );
     let saved = installation.load_settings()?;
     let config = configuration::load_node_config(installation)?;
     let endpoints = match &saved {

@@ -110,7 +110,7 @@ fn check_independent(installation: &Installation, dir: &Path, tables: &[Table]) 
         .filter(|record| record.name.starts_with("node/") && !record.revoked);
     if let Some(other) = nodes.find(|record| record.name != own_name) {
         bail!(
-            "it would act as {own_name} in the cluster of {}; for a test copy, use `portcullis cluster restore --rehearsal`",
+            "it would act as {own_name} in the cluster of {}; for a test copy, use `portcullis setup --restore URL --rehearsal`",
             other.name
         );
     }

@@ -95,13 +95,15 @@ pub(super) fn create_user() -> anyhow::Result<()> {
 /// Writes the units, and leaves the services stopped.
 pub(super) fn install(installation: &Installation, settings: &Settings) -> anyhow::Result<()> {
     if has_package() {
-        // These timers are redundant, because the worker creates and tests the backups.
-        systemctl(&[
-            "disable",
-            "--now",
-            "portcullis-backup.timer",
-            "portcullis-restore-test.timer",
-        ])?;
+        // These timers are redundant where the worker creates and tests the backups.
+        if !settings.plain {
+            systemctl(&[
+                "disable",
+                "--now",
+                "portcullis-backup.timer",
+                "portcullis-restore-test.timer",
+            ])?;
+        }
     } else {
         if settings.program != Path::new(INSTALLED_BINARY) {
             write_atomically(Path::new(INSTALLED_BINARY), &std::fs::read(&settings.program)?, 0o755)?;

@@ -5,8 +5,7 @@ use portcullis_test_support::{Missing, take_all_cluster_slots};
 use tokio::process::Command;
 
 use crate::python_client::python_with_modules;
-use crate::support::BINARY_PATH;
-use crate::upgrade::unpack_release;
+use crate::support::{BINARY_PATH, unpack_release};
 
 /// `unshare` flags: the script gets a loopback-only network, and all its processes die when it exits.
 const UNSHARE_FLAGS: [&str; 5] = ["--net", "--mount", "--pid", "--mount-proc", "--kill-child"];

@@ -18,7 +18,7 @@ use crate::support::{
     Cluster, announce_request, channel, deadline, eventually, free_port, portcullis, portcullis_process,
 };
 
-const MANUAL: &str = include_str!("../../../docs/backup.md");
+const MANUAL: &str = include_str!("../../../docs/reference/without-setup.md");
 const RPC_TIMEOUT: Duration = Duration::from_secs(5);
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(40);
 

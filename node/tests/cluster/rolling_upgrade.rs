@@ -9,8 +9,9 @@ use serde_json::{Value, json};
 use tokio::process::Command;
 use tokio_util::sync::CancellationToken;
 
-use crate::support::{BINARY_PATH, Cluster, CommandOutput, DEADLINE, announce_request, eventually, portcullis};
-use crate::upgrade::unpack_release;
+use crate::support::{
+    BINARY_PATH, Cluster, CommandOutput, DEADLINE, announce_request, eventually, portcullis, unpack_release,
+};
 
 /// Runs the upgrade script on nodes 3, 2 and 1, so the first endpoint is upgraded last. To restart a node, the script
 /// creates a file, and this function performs the restart. Like `systemctl restart` of a simple service, it does not

@@ -4,22 +4,21 @@
 
 mod office;
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Stdio;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use portcullis_domain::version::Version;
 use portcullis_proto::v1 as pb;
 use portcullis_simulator::{PortOptions, PortPlan, Visit};
-use portcullis_test_support::{Missing, take_cluster_slot};
+use portcullis_test_support::take_cluster_slot;
 use portcullis_wire::announcement::encode_announcement;
 use serde_json::Value;
-use tempfile::TempDir;
 
 use super::rolling_restart::{LoadGenerator, assert_no_lost_writes};
 use crate::support::{
-    BINARY_PATH, Cluster, CommandOutput, Node, announce_request, deadline, full_lane, portcullis, portcullis_process,
-    request_context, scan_visit, test_data,
+    BINARY_PATH, Cluster, CommandOutput, Node, ReleasedBinary, announce_request, deadline, full_lane, portcullis,
+    portcullis_process, released_file, request_context, scan_visit, unpack_release,
 };
 
 const NEWEST_VERSION: u32 = Version::NEWEST as u32;
@@ -28,43 +27,8 @@ const COMMAND_TIMEOUT: Duration = Duration::from_secs(40);
 /// Keeps the request numbers of successive load generators from overlapping.
 const REQUEST_NUMBER_STRIDE: u64 = 1_000_000;
 
-/// An unpacked binary of an earlier release. Deleted on drop.
-pub(crate) struct ReleasedBinary {
-    pub(crate) program: PathBuf,
-    _folder: TempDir,
-}
-
 async fn first_release(test: &str) -> Option<ReleasedBinary> {
     unpack_release(test, "portcullis.xz").await
-}
-
-/// Resolves `path` in the directory of earlier releases. Records a skip if the file is missing.
-fn released_file(test: &str, path: &str) -> Option<PathBuf> {
-    let file = test_data(test)?.join("../baseline").join(path);
-    if !file.is_file() {
-        Missing::ReleasedBinaries.skip(format_args!("{test} needs {}", file.display()));
-        return None;
-    }
-    Some(file)
-}
-
-/// Unpacks the binary at `path` in the directory of earlier releases.
-pub(crate) async fn unpack_release(test: &str, path: &str) -> Option<ReleasedBinary> {
-    let packed = released_file(test, path)?;
-    let folder = tempfile::tempdir().unwrap();
-    let program = folder.path().join("portcullis");
-    let unpacked = std::fs::File::create(&program).unwrap();
-    let xz = tokio::process::Command::new("xz")
-        .arg("-dc")
-        .arg(&packed)
-        .stdout(unpacked)
-        .status();
-    assert!(xz.await.unwrap().success(), "xz unpacks {}", packed.display());
-    std::fs::set_permissions(&program, std::os::unix::fs::PermissionsExt::from_mode(0o755)).unwrap();
-    Some(ReleasedBinary {
-        program,
-        _folder: folder,
-    })
 }
 
 async fn upgrade_command(cluster: &Cluster, node: u64, subcommand: &[&str]) -> CommandOutput {

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use portcullis_test_support::{Missing, take_cluster_slot};
 use serde_json::Value;
+use tempfile::TempDir;
 use tokio::process::Command;
 
 use super::Timeouts;
@@ -93,4 +94,35 @@ pub(crate) fn test_data(test: &str) -> Option<PathBuf> {
         Missing::OutsideData.skip(format_args!("files for {test}"));
     }
     folder
+}
+
+/// An unpacked binary of an earlier release. Deleted on drop.
+pub(crate) struct ReleasedBinary {
+    pub(crate) program: PathBuf,
+    _folder: TempDir,
+}
+
+/// Resolves `path` in the directory of earlier releases. Records a skip if the file is missing.
+pub(crate) fn released_file(test: &str, path: &str) -> Option<PathBuf> {
+    let file = test_data(test)?.join("../baseline").join(path);
+    if !file.is_file() {
+        Missing::ReleasedBinaries.skip(format_args!("{test} needs {}", file.display()));
+        return None;
+    }
+    Some(file)
+}
+
+/// Unpacks the binary at `path` in the directory of earlier releases.
+pub(crate) async fn unpack_release(test: &str, path: &str) -> Option<ReleasedBinary> {
+    let packed = released_file(test, path)?;
+    let folder = tempfile::tempdir().unwrap();
+    let program = folder.path().join("portcullis");
+    let unpacked = std::fs::File::create(&program).unwrap();
+    let xz = Command::new("xz").arg("-dc").arg(&packed).stdout(unpacked).status();
+    assert!(xz.await.unwrap().success(), "xz unpacks {}", packed.display());
+    std::fs::set_permissions(&program, std::os::unix::fs::PermissionsExt::from_mode(0o755)).unwrap();
+    Some(ReleasedBinary {
+        program,
+        _folder: folder,
+    })
 }

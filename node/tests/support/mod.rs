@@ -12,7 +12,8 @@ mod wait;
 
 pub(crate) use cluster::{Cluster, Node};
 pub(crate) use command::{
-    BINARY_PATH, CommandOutput, clean_env_command, portcullis, portcullis_process, portcullis_with_timeouts, test_data,
+    BINARY_PATH, CommandOutput, ReleasedBinary, clean_env_command, portcullis, portcullis_process,
+    portcullis_with_timeouts, released_file, test_data, unpack_release,
 };
 pub(crate) use demo::Demo;
 pub(crate) use device::{TestDevice, device_spec, sensor_spec, sign_as, signing_key_hex};

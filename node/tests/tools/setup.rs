@@ -1,5 +1,8 @@
 //! Tests `portcullis setup`, run in the foreground from outside the checkout.
 
+mod members;
+mod restore;
+
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
@@ -12,7 +15,7 @@ use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::process::{Child, Command};
 
-use crate::support::{DEADLINE, Timeouts, eventually, free_port, portcullis_process, test_data};
+use crate::support::{BINARY_PATH, DEADLINE, Timeouts, clean_env_command, eventually, free_port, test_data};
 
 const CA_DIR: &str = "site/config/pki";
 
@@ -20,6 +23,7 @@ const CA_DIR: &str = "site/config/pki";
 struct Installation {
     dir: tempfile::TempDir,
     port: u16,
+    program: PathBuf,
     /// The output of the latest `setup`.
     summary: Value,
 }
@@ -29,6 +33,7 @@ impl Installation {
         Self {
             dir: tempfile::tempdir().unwrap(),
             port: free_port().unwrap().port(),
+            program: PathBuf::from(BINARY_PATH),
             summary: Value::Null,
         }
     }
@@ -38,7 +43,7 @@ impl Installation {
     }
 
     fn command(&self, line: &str) -> Command {
-        let mut command = portcullis_process();
+        let mut command = clean_env_command(&self.program);
         command
             .current_dir(self.dir.path())
             .envs(Timeouts::Long.environment())
@@ -47,7 +52,13 @@ impl Installation {
     }
 
     async fn setup(&mut self, options: &str) -> Child {
-        let mut command = self.command(&format!("setup --dir site --port {} {options}", self.port));
+        let options = format!("--port {} {options}", self.port);
+        Box::pin(self.setup_without_port(&options)).await
+    }
+
+    /// For a machine whose token has its address.
+    async fn setup_without_port(&mut self, options: &str) -> Child {
+        let mut command = self.command(&format!("setup --dir site {options}"));
         let mut child = command.stdout(Stdio::piped()).spawn().unwrap();
         let mut lines = BufReader::new(child.stdout.take().unwrap()).lines();
         let line = tokio::time::timeout(DEADLINE * 3, lines.next_line())
@@ -88,6 +99,11 @@ impl Installation {
             }
         }))
         .await
+    }
+
+    /// Runs `setup --renew` until it has exchanged the installation with the cluster.
+    async fn exchange(&self) {
+        Box::pin(self.wait_for("setup --dir site --renew", |result| result["stored"] == true)).await;
     }
 
     /// Saves a scan in the scanner's folder, and waits until the cluster has it.
@@ -196,6 +212,8 @@ async fn setup_handles_a_scan_and_settings_survive_restore_at_a_new_address() {
     site.run("policy activate ./own.toml --reason trained").await;
     site.run("lane enforce 1 --reason accepted").await;
     site.run("cluster backup --data-dir site/data --to saved").await;
+    let show_key = "scanner key --config site/config/gateway.toml -o json";
+    let key = site.run(show_key).await;
     stop(setup).await;
 
     let refusal = site.try_run("setup --dir site --scan listed").await.unwrap_err();
@@ -208,15 +226,13 @@ async fn setup_handles_a_scan_and_settings_survive_restore_at_a_new_address() {
             .unwrap_err()
             .contains("restore a backup")
     );
-    site.run("cluster restore --config site/config/node.toml --from saved")
-        .await;
-    // A new machine has only the configuration and the restored data.
+    // The new machine has only the configuration and the backup.
     for directory in ["site/gateway", "site/worker", "site/backups"] {
         std::fs::remove_dir_all(site.path(directory)).unwrap();
     }
-    let setup = site.setup("--address 127.0.0.2").await;
+    let setup = site.setup("--address 127.0.0.2 --restore saved").await;
     assert!(site.path("site/backups").is_dir());
-    let key = site.run("scanner key --config site/config/gateway.toml -o json").await;
+    assert_eq!(site.run(show_key).await["public_key"], key["public_key"]);
     let listed = site.run("scanner ls").await;
     assert_eq!(listed["scanners"][0]["definition"]["public_key"], key["public_key"]);
     assert!(site.summary["url"].as_str().unwrap().starts_with("https://127.0.0.2:"));

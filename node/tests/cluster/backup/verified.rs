@@ -13,8 +13,8 @@ use tempfile::TempDir;
 use crate::monitoring::http_get;
 use crate::support::{
     BINARY_PATH, Cluster, CommandOutput, announce_and_scan, announce_request, eventually, full_lane, portcullis,
+    unpack_release,
 };
-use crate::upgrade::unpack_release;
 
 const PERSON_NAME: &str = "Quillfeather";
 const ACCESS_LOG_FILE: &str = "looks/1970-01-01.jsonl";

@@ -1,0 +1,140 @@
+//! Tests `setup --restore` on a machine that has nothing but the backups.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use serde_json::Value;
+
+use super::{Installation, stop};
+use crate::support::{BINARY_PATH, eventually, unpack_release};
+
+/// Returns the files below `directory`, with their content.
+fn files_in(directory: &Path) -> BTreeSet<(PathBuf, Vec<u8>)> {
+    let mut files = BTreeSet::new();
+    for entry in std::fs::read_dir(directory).unwrap() {
+        let path = entry.unwrap().path();
+        if path.is_dir() {
+            files.extend(files_in(&path));
+        } else {
+            let content = std::fs::read(&path).unwrap();
+            files.insert((path, content));
+        }
+    }
+    files
+}
+
+/// Returns the ids of the clusters that have backups in the store `name`.
+async fn clusters_in(site: &Installation, name: &str) -> BTreeSet<String> {
+    let list = format!("cluster list-backups --from file://{}", site.path(name).display());
+    let listed = site.run(&list).await;
+    let backups = listed["backups"].as_array().unwrap().iter();
+    backups.map(|backup| backup["cluster_id"].to_string()).collect()
+}
+
+#[tokio::test]
+#[ignore = "slow: setup"]
+async fn an_office_of_0_6_0_is_moved_over_and_restored_from_its_backup_under_the_same_ca() {
+    let Some(old) = unpack_release("moving an office of 0.6.0 over", "0.6.0/portcullis.xz").await else {
+        return;
+    };
+    let mut office = Installation::new();
+    office.program.clone_from(&old.program);
+    let setup = office.setup("--address 127.0.0.1 --time-zone Africa/Accra").await;
+    let authority = office.summary["authority_sha256"].as_str().unwrap().to_owned();
+    office.scan().await;
+    let registered = office.run("scanner ls").await["scanners"][0]["definition"]["public_key"].clone();
+    stop(setup).await;
+
+    office.program = PathBuf::from(BINARY_PATH);
+    let setup = office.setup("").await;
+    let key = office.summary["recovery_key"].as_str().unwrap().to_owned();
+    // The upgrade can still be rolled back, so the cluster stores nothing new.
+    assert_eq!(office.summary["stored"], false);
+    office.wait_for("cluster upgrade finish", |_| true).await;
+    office.exchange().await;
+    stop(setup).await;
+    let setup = office.setup("").await;
+    assert_eq!(office.summary["recovery_key"], Value::Null);
+    assert_eq!(office.summary["stored"], true);
+    office.wait_for("backup", |_| true).await;
+    stop(setup).await;
+
+    let mut rebuilt = Installation::new();
+    std::fs::rename(office.path("site/backups"), rebuilt.path("saved")).unwrap();
+    std::fs::write(rebuilt.path("key.txt"), key).unwrap();
+    std::fs::create_dir(rebuilt.path("browser")).unwrap();
+    let imported = office.summary["authority"].as_str().unwrap();
+    std::fs::copy(imported, rebuilt.path("browser/authority.pem")).unwrap();
+    drop(office);
+
+    let setup = rebuilt
+        .setup("--address 127.0.0.1 --restore saved --recovery-key key.txt")
+        .await;
+    assert_eq!(rebuilt.summary["authority_sha256"], authority);
+    assert_eq!(rebuilt.summary["recovery_key"], Value::Null);
+    rebuilt.browse("browser", "127.0.0.1", "/healthz").await.unwrap();
+    let scanner = rebuilt.run("scanner ls").await["scanners"][0].clone();
+    assert_eq!(scanner["scans_last_day"], 1);
+    assert_eq!(scanner["definition"]["public_key"], registered);
+    let config = std::fs::read_to_string(rebuilt.path("site/config/node.toml")).unwrap();
+    assert!(config.contains("Africa/Accra"), "{config}");
+    stop(setup).await;
+}
+
+#[tokio::test]
+#[ignore = "slow: setup"]
+async fn a_rehearsal_leaves_the_backups_and_documents_of_the_office_alone() {
+    let (mut office, mut copy) = (Installation::new(), Installation::new());
+    let in_office = office
+        .setup("--address 127.0.0.1 --backup-to nas --document-folder in")
+        .await;
+    office.scan().await;
+    office.exchange().await;
+    // The first call may join a backup that began before the scan.
+    for _ in 0..2 {
+        office.wait_for("backup", |_| true).await;
+    }
+    let own_cluster = clusters_in(&office, "nas").await;
+    assert_eq!(own_cluster.len(), 1);
+
+    std::fs::write(copy.path("key.txt"), office.summary["recovery_key"].as_str().unwrap()).unwrap();
+    let restore = format!(
+        "--address 127.0.0.1 --restore {} --recovery-key key.txt",
+        office.path("nas").display()
+    );
+    let line = format!("setup --dir site --port {} {restore}", copy.port);
+    let refusal = copy.try_run(&line).await.unwrap_err();
+    assert!(refusal.contains("still responds"), "{refusal}");
+    assert!(!copy.path("site/data").exists() && !copy.path("site/config").exists());
+
+    let in_copy = copy.setup(&format!("{restore} --rehearsal")).await;
+    assert_eq!(copy.run("scanner ls").await["scanners"][0]["scans_last_day"], 1);
+    assert_eq!(copy.summary["document_folder"], Value::Null);
+    copy.wait_for("backup", |_| true).await;
+    assert_eq!(clusters_in(&office, "nas").await, own_cluster);
+
+    // With the office stopped, only the copy could change its folders.
+    stop(in_office).await;
+    let list = "Container,Goods\nCSQU3054383,Tiles\n";
+    std::fs::write(office.path("in/list.csv"), list).unwrap();
+    let folders = || ["nas", "in"].map(|name| files_in(&office.path(name)));
+    let before = folders();
+    stop(in_copy).await;
+    let in_copy = copy.setup("").await;
+    copy.wait_for("backup", |_| true).await;
+    stop(in_copy).await;
+    assert!(folders() == before, "the copy has changed the office's folders");
+    assert!(!copy.path("site/edi").exists());
+    let copy_cluster = clusters_in(&copy, "site/backups").await;
+    assert!(copy_cluster.len() == 1 && copy_cluster != own_cluster);
+
+    let in_office = office.setup("").await;
+    Box::pin(eventually("the office reads the document", async || {
+        let is_waiting = office.path("in/list.csv").exists();
+        (!is_waiting)
+            .then_some(())
+            .ok_or_else(|| "it is still there".to_owned())
+    }))
+    .await;
+    stop(in_office).await;
+}
