@@ -72,11 +72,13 @@ impl ShipmentLoads {
 
     /// Returns the loads around a visit. A container that has had several visits counts once, with its latest.
     fn neighbours(&self, key: Digest, no: InspectionNo) -> Vec<(InspectionNo, Appearance)> {
-        let keys = (key, InspectionNo(0))..=(key, InspectionNo(u64::MAX));
-        let all = Vec::from_iter(self.loads.range(keys).map(|((_, other), load)| (*other, load)));
-        let own = all.partition_point(|(other, _)| *other < no);
+        let earlier = self.loads.range((key, InspectionNo(0))..(key, no));
+        let from_own = self.loads.range((key, no)..=(key, InspectionNo(u64::MAX)));
+        let mut around = Vec::from_iter(earlier.rev().take(NEIGHBOURS_MAX));
+        around.reverse();
+        around.extend(from_own.take(NEIGHBOURS_MAX + 1));
         let mut by_container = BTreeMap::new();
-        for (other, load) in &all[own.saturating_sub(NEIGHBOURS_MAX)..all.len().min(own + NEIGHBOURS_MAX + 1)] {
+        for ((_, other), load) in around {
             by_container.insert(&load.equipment, (*other, load.appearance));
         }
         by_container.into_values().collect()
@@ -109,7 +111,8 @@ impl Ledger {
             register.loads.insert((*key, no), load.clone());
         }
         if before != after {
-            for (key, _) in after.into_iter().chain(before) {
+            let left_behind = before.filter(|(old, _)| after.is_none_or(|(new, _)| new != *old));
+            for (key, _) in after.into_iter().chain(left_behind) {
                 self.compare_shipment(position, key, no);
             }
         }
@@ -167,6 +170,37 @@ impl Ledger {
             if let Some(event) = self.new_findings_event(&case, findings) {
                 return Some(event);
             }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::screening::appearance::COMPONENTS;
+
+    #[test]
+    fn a_load_is_compared_only_with_the_nearest_visits_of_its_shipment() {
+        let mut register = ShipmentLoads::default();
+        for shipment in 1..=3 {
+            for number in 1..=300_u64 {
+                let load = ScannedLoad {
+                    equipment: EquipmentId::new(&format!("TSTU{number:07}")).unwrap(),
+                    appearance: Appearance([shipment; COMPONENTS]),
+                    may_stop: true,
+                    is_reported: false,
+                };
+                register
+                    .loads
+                    .insert((Digest([shipment; 32]), InspectionNo(number)), load);
+            }
+        }
+        for (own, first, last) in [(1, 1, 65), (150, 86, 214), (300, 236, 300)] {
+            let expected = (first..=last).map(|number| (InspectionNo(number), Appearance([2; COMPONENTS])));
+            assert_eq!(
+                register.neighbours(Digest([2; 32]), InspectionNo(own)),
+                Vec::from_iter(expected)
+            );
         }
     }
 }
