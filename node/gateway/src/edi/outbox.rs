@@ -26,6 +26,8 @@ use crate::state::{create_private_dir, io_context, read_if_present, sync_dir, wr
 /// Located inside the outbox, because renames are atomic only within one file system.
 const STAGING_DIR: &str = ".staging";
 const RECORD_FILE: &str = "state.json";
+/// The lease is not renewed while files are written. A batch that outlasts it is discarded, and would never be delivered.
+const STATUS_FILES_PER_BATCH: usize = 50;
 
 /// The last status sent to a partner for a container.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -82,6 +84,12 @@ struct Record {
     sent: BTreeMap<String, SentStatus>,
     /// Delivery ID of the last acknowledged file, which a crash may have left in the inbox.
     answered: Option<String>,
+    /// When that file was acknowledged.
+    #[serde(default)]
+    answered_at_ms: u64,
+    /// Files that were acknowledged until then may be in another member's journal only.
+    #[serde(default)]
+    other_journal_until_ms: u64,
     /// The file names of the last batch, in order, each with the changes that roll back its statuses.
     staged: Vec<(String, StatusChanges)>,
     /// The containers that the partner was told to block.
@@ -181,7 +189,12 @@ impl Outbox {
         };
         let is_local_copy = shared.is_none();
         self.record = match shared {
-            Some(record) => record,
+            Some(mut record) => {
+                if !matches!(&local, Ok(Some(own)) if own.answered == record.answered) {
+                    record.other_journal_until_ms = record.answered_at_ms;
+                }
+                record
+            }
             None => local?.unwrap_or_default(),
         };
         // The record may come from a shared folder, so a name in it must not lead to another directory.
@@ -324,6 +337,11 @@ impl Outbox {
         self.record.answered.as_deref() == Some(delivery_id)
     }
 
+    /// Returns whether another member may have acknowledged a file after `at_ms`, which this one cannot resubmit.
+    pub(super) fn lacks_files_after(&self, at_ms: u64) -> bool {
+        self.record.other_journal_until_ms > at_ms
+    }
+
     /// Builds a file with the next interchange reference. References are time-based, so they stay unique even if the
     /// record is lost.
     pub(super) fn build_file(
@@ -370,6 +388,19 @@ impl Outbox {
         Ok(())
     }
 
+    /// Sends status files in order and in batches, so that an interrupted attempt leaves fewer for the next.
+    pub(super) fn send_statuses(
+        &mut self,
+        mut outgoing: Vec<OutgoingFile>,
+        silent_changes: StatusChanges,
+    ) -> Result<(), Failure> {
+        while outgoing.len() > STATUS_FILES_PER_BATCH {
+            let batch = Vec::from_iter(outgoing.drain(..STATUS_FILES_PER_BATCH));
+            self.send(batch, StatusChanges::new(), None)?;
+        }
+        self.send(outgoing, silent_changes, None)
+    }
+
     fn stage(
         &mut self,
         outgoing: Vec<OutgoingFile>,
@@ -392,6 +423,7 @@ impl Outbox {
         self.record.apply(silent_changes);
         if let Some(file) = acknowledged {
             self.record.answered = Some(file.to_owned());
+            self.record.answered_at_ms = time::now();
         }
         self.save()
     }
@@ -481,6 +513,37 @@ pub(super) mod tests {
         fs::remove_file(first.staging_dir().join(RECORD_FILE)).unwrap();
         first.reload().unwrap();
         assert_eq!(first.sent_statuses()["A"].code, "", "a local copy may be outdated");
+    }
+
+    #[test]
+    fn only_a_member_that_took_over_lacks_the_files_acknowledged_before() {
+        let base = tempfile::tempdir().unwrap();
+        open_outbox(base.path());
+        let [mut first, mut second] = ["first", "second"].map(|member| outbox_of_member(base.path(), member));
+        let before_ms = time::now() - 1;
+        first.reload().unwrap();
+        first.send(Vec::new(), Vec::new(), Some("file-1")).unwrap();
+        first.reload().unwrap();
+        assert!(!first.lacks_files_after(before_ms));
+        for _ in 0..2 {
+            second.reload().unwrap();
+            assert!(second.lacks_files_after(before_ms) && !second.lacks_files_after(time::now()));
+        }
+    }
+
+    #[test]
+    fn an_interrupted_series_of_statuses_keeps_its_earlier_batches() {
+        let base = tempfile::tempdir().unwrap();
+        let mut outbox = open_outbox(base.path());
+        let holds = (0..=STATUS_FILES_PER_BATCH).map(|number| status_file(&mut outbox, &number.to_string(), "7"));
+        let holds = Vec::from_iter(holds);
+        let obstacle = outbox.staging_dir().join(&holds[STATUS_FILES_PER_BATCH].name);
+        fs::create_dir(&obstacle).unwrap();
+        assert!(outbox.send_statuses(holds, Vec::new()).is_err());
+        fs::remove_dir(&obstacle).unwrap();
+        outbox.recover().unwrap();
+        assert_eq!(delivered(&outbox).len(), STATUS_FILES_PER_BATCH);
+        assert_eq!(outbox.sent_statuses().len(), STATUS_FILES_PER_BATCH);
     }
 
     #[test]

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use portcullis_command::failure::{Exit, Failure};
 use portcullis_command::output::print_stderr;
+use portcullis_command::time;
 use portcullis_proto::v1;
 use serde_json::json;
 
@@ -25,6 +26,8 @@ pub(super) struct StopReporter {
     cluster: String,
     /// Terminals whose reporting is finished.
     finished_terminals: BTreeSet<String>,
+    /// Partners whose lost files, taken by another member, have been reported.
+    partners_to_resend: BTreeSet<String>,
     /// `(partner, container)` pairs that the cluster rejected. They are not retried, since that could raise a security
     /// alarm.
     rejected: BTreeSet<(String, String)>,
@@ -74,6 +77,18 @@ impl StopReporter {
             }
             self.report(gateway, site, outbox, |_, kind| kind > StopKind::Scan)
                 .await?;
+            let partner = outbox.borrow().partner.name.clone();
+            let lacks_files = recovery.frozen && outbox.borrow().lacks_files_after(recovery.restored_until_ms);
+            if lacks_files && !self.partners_to_resend.contains(&partner) {
+                Box::pin(report_files_of_other_member(
+                    site,
+                    &partner,
+                    &terminal,
+                    recovery.restored_until_ms,
+                ))
+                .await?;
+                self.partners_to_resend.insert(partner);
+            }
             let outbox = outbox.borrow();
             if outbox.stops().unreported().any(|(_, kind)| kind > StopKind::Scan) {
                 failed.insert(terminal);
@@ -138,6 +153,31 @@ impl StopReporter {
         }
         Ok(any_accepted)
     }
+}
+
+/// Reports that the restore has lost files which are not in this member's journal. Officers would otherwise take the
+/// terminal's complete report to mean that all its files have been resubmitted.
+async fn report_files_of_other_member(
+    site: &Site,
+    partner: &str,
+    terminal: &str,
+    since_ms: u64,
+) -> Result<(), Failure> {
+    let lost = format!(
+        "Ask {partner} to resend its files since {}. The gateway of another machine took some of them.",
+        time::format_date_time(since_ms)
+    );
+    print_stderr(&lost);
+    let request = v1::ReportStoppedRequest {
+        terminal: terminal.to_owned(),
+        more: true,
+        lost,
+        ..Default::default()
+    };
+    if let Some(reason) = send_stop_report(site, request).await? {
+        print_stderr(format!("The lost files of {partner} cannot be reported: {reason}"));
+    }
+    Ok(())
 }
 
 /// Returns one notice about all containers whose selection for a scan may be lost, or an empty string if there are

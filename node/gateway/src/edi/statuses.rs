@@ -597,7 +597,7 @@ fn send_differences(
         sent.push((status_file.name.clone(), chunk.len()));
         outgoing.push(status_file);
     }
-    outbox.send(outgoing, silent_changes, None)?;
+    outbox.send_statuses(outgoing, silent_changes)?;
     for (file, statuses) in sent {
         let detail = format!("{statuses} {}", if statuses == 1 { "status" } else { "statuses" });
         gateway.report_result(
