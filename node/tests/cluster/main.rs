@@ -43,6 +43,7 @@ mod jobs;
 mod kubernetes;
 mod lake;
 mod login;
+mod machines;
 mod mail;
 mod manifest_models;
 mod membership;
