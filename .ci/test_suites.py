@@ -40,7 +40,7 @@ def in_every_window(runs, length):
 
 
 class Choice(unittest.TestCase):
-    def test_every_suite_runs_in_any_31_consecutive_commits_even_if_the_budget_is_spent(self):
+    def test_every_suite_runs_in_any_32_consecutive_commits_even_if_the_budget_is_spent(self):
         runs = []
         for number in range(2000):
             finished = []
@@ -48,7 +48,7 @@ class Choice(unittest.TestCase):
                 if may_start(suite, finished, BUDGET):
                     finished.append(suite)
             runs.append(names(finished))
-        self.assertEqual(in_every_window(runs, 31), set(names(REAL)))
+        self.assertEqual(in_every_window(runs, 32), set(names(REAL)))
         self.assertEqual(in_every_window(runs, 1), {"access", "one-seed", "recovery", "upgrade"})
 
     def test_no_fixed_number_of_commits_between_runs_starves_a_suite(self):

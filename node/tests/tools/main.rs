@@ -17,5 +17,6 @@ mod image_models;
 mod packages;
 mod screening;
 mod setup;
+mod systemd;
 mod tour;
 mod watchlist;
