@@ -160,8 +160,9 @@ fn missing_paths<'a>(code: &'a str, is_whole_span: bool, files: &'a Files) -> im
             let (first, rest) = word.split_once('/').unwrap_or(("", ""));
             let is_file = FILE_EXTENSIONS.iter().any(|extension| word.ends_with(extension))
                 && (is_whole_span || !rest.is_empty());
-            // A numeric suffix indicates an identifier, such as an actor's name, rather than a path.
-            let is_in_repo_dir = !first.is_empty() && rest.parse::<u64>().is_err() && exists(first, files);
+            // A numeric suffix, or its placeholder, indicates an identifier, such as an actor's name, rather than a path.
+            let is_identifier = rest == "N" || rest.parse::<u64>().is_ok();
+            let is_in_repo_dir = !first.is_empty() && !is_identifier && exists(first, files);
             (is_file || is_in_repo_dir) && !word.starts_with(['/', '.'])
         })
         .filter(|word| {

@@ -118,17 +118,22 @@ pub(crate) async fn run(global: &GlobalOptions, args: &SetupArgs) -> anyhow::Res
         return Box::pin(run_in_foreground(global, args, installation, settings, settings_lock)).await;
     }
     systemd::start_node()?;
-    let provision_result = provision::run(installation, &mut settings).await;
+    let provision_result = Box::pin(join_and_provision(installation, &mut settings)).await;
     // Start the services of an existing installation even if it currently has no quorum.
     if settings.provisioned && !settings.plain {
         systemd::start_clients(&settings)?;
     }
     provision_result.context("setup is incomplete; see `journalctl -u portcullis`, and run it again")?;
-    Box::pin(rejoin::finish(installation, &mut settings)).await?;
     let link = provision::invite_administrator(installation, &mut settings).await?;
     drop(settings_lock);
     let (is_stored, _) = renewal::run_in_child(installation, &settings).await;
     summary::print(global, args, installation, &settings, link.as_deref(), is_stored)
+}
+
+/// A node that joins refuses or misjudges requests until it has caught up, so provisioning waits for that.
+async fn join_and_provision(installation: &Installation, settings: &mut Settings) -> anyhow::Result<()> {
+    Box::pin(rejoin::finish(installation, settings)).await?;
+    Box::pin(provision::run(installation, settings)).await
 }
 
 /// Returns a lock that excludes another setup, and one that keeps renewals from changing the settings.
@@ -188,16 +193,13 @@ async fn run_in_foreground(
     let mut children = Children::default();
     let serve = async {
         children.start(installation, &settings, NODE_IDENTITY);
-        match provision::run(installation, &mut settings).await {
+        match Box::pin(join_and_provision(installation, &mut settings)).await {
             // Keep running despite the error. The other nodes may still be down, and they will need this node to form a
             // quorum.
             Err(error) if settings.provisioned => print_stderr(format!("The cluster could not be checked: {error:#}")),
             result => result.context("setup is incomplete; run it again")?,
         }
         children.start_clients(installation, &settings);
-        if let Err(error) = Box::pin(rejoin::finish(installation, &mut settings)).await {
-            print_stderr(format!("Warning: {error:#}"));
-        }
         let link = provision::invite_administrator(installation, &mut settings).await;
         drop(settings_lock);
         let (is_stored, _) = renewal::run_in_child(installation, &settings).await;

@@ -26,27 +26,23 @@ pub(super) async fn run(installation: &Installation, settings: &mut Settings) ->
     }
     let shell = RootShell(installation, settings);
     let deadline = Instant::now() + START_TIMEOUT;
-    // Retry this first write until it succeeds, which shows that the node is up and has a quorum.
-    while let Err(error) = shell
-        .run("access grant", &[ROOT_IDENTITY.name, "operator", REASON])
-        .await
-    {
-        if Instant::now() > deadline {
-            return Err(error.context("the node is not ready"));
-        }
-        tokio::time::sleep(START_POLL_INTERVAL).await;
-    }
-    for (holder, role) in [(GATEWAY_IDENTITY, "device"), (WORKER_IDENTITY, "worker")] {
-        shell.run("access grant", &[holder.name, role, REASON]).await?;
-    }
+    let terminal = format!("--terminal={}", settings.terminal);
+    let mut grants = vec![
+        vec![ROOT_IDENTITY.name, "operator", REASON],
+        vec![GATEWAY_IDENTITY.name, "device", REASON],
+        vec![WORKER_IDENTITY.name, "worker", REASON],
+    ];
     if settings.document_folder.is_some() {
-        let terminal = format!("--terminal={}", settings.terminal);
-        shell
-            .run(
-                "access grant",
-                &[DOCUMENTS_IDENTITY.name, "system", terminal.as_str(), REASON],
-            )
-            .await?;
+        grants.push(vec![DOCUMENTS_IDENTITY.name, "system", terminal.as_str(), REASON]);
+    }
+    // These fail until the node is up, has a quorum, and has caught up with it.
+    for grant in &grants {
+        while let Err(error) = shell.run("access grant", grant).await {
+            if Instant::now() > deadline {
+                return Err(error.context("the node is not ready"));
+            }
+            tokio::time::sleep(START_POLL_INTERVAL).await;
+        }
     }
     if !settings.provisioned {
         wait_for_root_grant(&shell, deadline).await?;
@@ -57,10 +53,10 @@ pub(super) async fn run(installation: &Installation, settings: &mut Settings) ->
         shell.run("cluster set-office", &[&format!("--name={name}")]).await?;
     }
     if let Some(status) = cluster_status(installation, settings).await? {
-        let own_ids = [Some(node_id(installation).0), settings.replaces];
+        let own_id = node_id(installation).0;
         let others = array_items(&status["nodes"])
             .iter()
-            .filter(|node| !own_ids.contains(&node["id"].as_u64()) && node["standby"].is_null());
+            .filter(|node| node["id"] != own_id && node["leaving"] != true && node["standby"].is_null());
         settings.peers = others
             .filter_map(|node| node["address"].as_str().map(str::to_owned))
             .collect();

@@ -252,7 +252,9 @@ mod tests {
             &second_dir,
             &[(NODE_CONFIG, "[node]\nlisten = 'b'\n[cluster]\njoin = ['b']\n")],
         );
+        std::fs::write(second.config_path("root.pem"), "kept").unwrap();
         apply(&second, &files, &references).unwrap();
+        assert_eq!(std::fs::read(second.config_path("root.pem")).unwrap(), b"kept");
         let value = |file, key| dotted_value(&read_config(&second, file).unwrap(), key);
         let path = |name| Some(Value::from(second_dir.join(name).display().to_string()));
         assert_eq!(value(NODE_CONFIG, "node.listen"), Some(Value::from("b")));

@@ -410,10 +410,10 @@ async fn the_installation_grows_to_three_nodes_and_rejoins_them_after_losing_its
     );
     site.scan().await;
     site.run("cluster backup --data-dir site/data --to saved").await;
-    let refusal = site.try_run("setup --dir site --rejoin").await.unwrap_err();
-    assert!(refusal.contains("run setup without it"), "{refusal}");
     site.run("cluster wait --timeout 1m").await;
     stop(setup).await;
+    let refusal = site.try_run("setup --dir site --rejoin").await.unwrap_err();
+    assert!(refusal.contains("run setup without it"), "{refusal}");
 
     std::fs::remove_dir_all(site.path("site/data")).unwrap();
     site.run(&format!("pki issue --dir {CA_DIR} person ben --days 1")).await;

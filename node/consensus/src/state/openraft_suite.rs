@@ -31,7 +31,15 @@ impl StoreBuilder<TypeConfig, LogStore, StateMachine, TempDir> for DiskStoreBuil
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn passes_the_openraft_storage_suite() {
-    Box::pin(Suite::test_all(DiskStoreBuilder)).await.unwrap();
+#[test]
+fn passes_the_openraft_storage_suite() {
+    // Unoptimised, the suite's one function has a stack slot for each test's future, and each of those holds ledgers.
+    const STACK_BYTES: usize = 16 << 20;
+    let run = || {
+        let mut builder = tokio::runtime::Builder::new_multi_thread();
+        let runtime = builder.worker_threads(2).enable_all().build().unwrap();
+        runtime.block_on(Box::pin(Suite::test_all(DiskStoreBuilder))).unwrap();
+    };
+    let thread = std::thread::Builder::new().stack_size(STACK_BYTES).spawn(run);
+    thread.unwrap().join().unwrap();
 }

@@ -345,7 +345,7 @@ mod tests {
             ..SnapshotContent::empty().meta()
         };
         let file = SnapshotFile::from_path(received.clone());
-        let error = machine.install_snapshot(&announced, file).await.unwrap_err();
+        let error = Box::pin(machine.install_snapshot(&announced, file)).await.unwrap_err();
         assert!(error.to_string().contains("was announced"), "{error}");
         assert_eq!(machine.last_applied, Some(log_id(1, 1, 0)));
         assert!(received.exists() && machine.replica.snapshots.newest().unwrap().snapshot.is_none());

@@ -182,8 +182,8 @@ async fn an_added_node_becomes_a_plain_member_that_is_renewed_and_then_a_full_on
 
     let certificate = added.path("site/config/node.pem");
     let is_due = || {
-        let validity = WebCertificate::read(&certificate, &certificate).unwrap().validity();
-        validity.ends < SystemTime::now() + DAY * 30
+        let leaf = WebCertificate::read(&certificate, &certificate).unwrap();
+        leaf.validity().ends < SystemTime::now() + DAY * 30
     };
     assert!(is_due());
     let setup = added.setup_without_port("").await;
