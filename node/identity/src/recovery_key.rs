@@ -7,6 +7,9 @@ use aws_lc_rs::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce};
 use aws_lc_rs::digest::{SHA256, digest};
 use aws_lc_rs::hkdf::{HKDF_SHA256, Salt};
 
+/// The file with a second key of this kind, which encrypts the log's signing key. Unlike the recovery key, nodes have it.
+pub const WRAPPING_KEY_FILE: &str = "log-wrapping.key";
+
 const KEY_BYTES: usize = 20;
 const CHECKSUM_BYTES: usize = 2;
 const DIGITS: usize = (KEY_BYTES + CHECKSUM_BYTES) * 2;

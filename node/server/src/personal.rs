@@ -22,10 +22,12 @@ mod scrub;
 mod sealing;
 mod serve;
 mod withheld;
+mod wrapping_key;
 mod writes;
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::path::PathBuf;
 use std::sync::atomic::AtomicUsize;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
@@ -81,6 +83,8 @@ pub(crate) struct PersonalData(Arc<Shared>);
 struct Shared {
     consensus: Consensus,
     replica: Replica,
+    /// `None` on a simulated disk.
+    real_data_dir: Option<PathBuf>,
     peers: Peers,
     call_timeout: Duration,
     /// Records that are protected from deletion because a command that refers to them may still be in flight, with each
@@ -137,6 +141,7 @@ impl PersonalData {
     ) -> Self {
         let personal = Self(Arc::new(Shared {
             consensus: consensus.clone(),
+            real_data_dir: disk.is_real().then(|| config.node.data_dir.clone()),
             replica: Replica::new(disk, &config.node.data_dir, heartbeats.store_health().clone()),
             peers: Peers::new(cluster, consensus.clone(), Arc::clone(connector), heartbeats.clone()),
             call_timeout: config.limits.call,
@@ -188,6 +193,9 @@ impl PersonalData {
         if personal.0.replica.is_on_real_disk() {
             supervise!(tasks, "personal-data-scrub", stop, [personal], async move {
                 stop.run_until_cancelled(personal.scrub_loop()).await;
+            });
+            supervise!(tasks, "log-wrapping-key", stop, [personal], async move {
+                stop.run_until_cancelled(personal.wrapping_key_loop()).await;
             });
         }
         personal

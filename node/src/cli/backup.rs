@@ -16,8 +16,8 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use self::mount::Mount;
-use self::nodes::RemoteNodes;
 pub(crate) use self::mount::NEW_STORE_MARKER;
+use self::nodes::RemoteNodes;
 pub use self::restore_test::TestRestoreArgs;
 pub(super) use self::restore_test::test_restore;
 use super::{GlobalOptions, this_node};

@@ -62,6 +62,11 @@ pub(super) fn check(installation: &Installation, settings: &Settings, args: &Set
         let own_names = HOLDERS.map(|holder| certified_name(installation, holder));
         other_certificates.retain(|record| !record.revoked && !own_names.contains(&record.name));
         ensure!(
+            !settings.joining || authority.permits(address),
+            "--address: the CA's name constraints exclude {address}; run `portcullis setup --allow {address}` on a member \
+             first, or join without --address"
+        );
+        ensure!(
             other_certificates.is_empty() || authority.permits(address) || !allowed.is_empty(),
             "--address: the CA's name constraints exclude {address}, so {} would reject this node; add --allow {address}, \
              and then renew the other certificates that `portcullis pki ls` lists",

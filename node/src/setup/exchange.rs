@@ -9,7 +9,7 @@ use anyhow::{Context as _, anyhow, bail, ensure};
 use portcullis_client::identity::{Credentials, connect_as, set_credentials};
 use portcullis_domain::access::{Name, NameKind};
 use portcullis_identity::authority::{Authority, replace_secret};
-use portcullis_identity::recovery_key::RecoveryKey;
+use portcullis_identity::recovery_key::{RecoveryKey, WRAPPING_KEY_FILE};
 use portcullis_identity::{Identity, IdentityFiles};
 use portcullis_proto::v1;
 use serde::{Deserialize, Serialize};
@@ -156,7 +156,7 @@ pub(super) async fn exchange(
         };
         ensure!(
             remote.writable,
-            "that needs cluster version 7; once all nodes are upgraded, run `portcullis upgrade finish`"
+            "that needs cluster version 7; once all nodes are upgraded, run `portcullis cluster upgrade finish`"
         );
         let mut state = State::load(installation);
         let current = read_remote(installation, &remote, key)?;
@@ -166,22 +166,20 @@ pub(super) async fn exchange(
             certificates::issue_due(installation, settings, &[ROOT_IDENTITY])?;
             continue;
         }
-        let (own, references) = shared_files::collect(installation)?;
-        next.references.extend(references);
         if current.generation < state.generation || current.files.is_empty() {
             // The cluster has lost changes in a restore, and this machine still has them.
             state.baseline.clear();
         }
         // A mistake in the settings must not hold up revocations and renewals.
         // A former member stores only the lists, so that the others learn of what it has issued to itself.
-        let validity = ensure_member(installation).and_then(|()| match baseline(&own) == state.baseline {
-            true => Ok(()),
-            false => shared_files::validate(installation).context("this machine's settings are invalid; correct them"),
+        let valid_files = ensure_member(installation).and_then(|()| {
+            collect_valid(installation, &state.baseline).context("this machine's settings are invalid; correct them")
         });
-        if validity.is_ok() {
-            next.files = merge(&state.baseline, &own, next.files)?;
+        if let Ok((own, references)) = &valid_files {
+            next.references.extend(references.iter().cloned());
+            next.files = merge(&state.baseline, own, next.files)?;
             // A member that has lost one of these gets it back, instead of taking it from all others.
-            for name in [CA_CERTIFICATE, CA_KEY, GATEWAY_KEY] {
+            for name in [CA_CERTIFICATE, CA_KEY, GATEWAY_KEY, WRAPPING_KEY_FILE] {
                 if let Some(content) = current.files.get(name) {
                     next.files.entry(name.to_owned()).or_insert_with(|| content.clone());
                 }
@@ -199,11 +197,19 @@ pub(super) async fn exchange(
                 result => drop(result.map_err(|failure| anyhow!("{failure}"))?),
             }
         }
-        validity?;
-        receive(installation, &own, &next, state)?;
+        receive(installation, &valid_files?.0, &next, state)?;
         return Ok(remote);
     }
     bail!("the cluster has not accepted the change; the next attempt is in a minute")
+}
+
+/// Collects this machine's shared files, and validates them if they have changed since the `last` exchange.
+fn collect_valid(installation: &Installation, last: &Baseline) -> anyhow::Result<(Files, BTreeSet<String>)> {
+    let (files, references) = shared_files::collect(installation)?;
+    if baseline(&files) != *last {
+        shared_files::validate(installation)?;
+    }
+    Ok((files, references))
 }
 
 /// Returns the cluster's copy, or an empty one if this machine's is to replace it.

@@ -25,6 +25,7 @@ mod stored;
 mod summary;
 mod systemd;
 pub(crate) mod token;
+mod wrapping_key;
 
 use std::fs::File;
 use std::net::TcpListener;

@@ -47,9 +47,14 @@ pub(super) fn receive(installation: &Installation, stored: &Stored, key: Option<
     let mut files = stored.files.clone();
     files.remove(SETTINGS_FILE);
     files.retain(|name, _| key.is_some() || !name.starts_with("pki/"));
-    // Credentials that were needed to reach the backup may be newer than those in it.
-    files.retain(|name, _| name != ENVIRONMENT_FILE || !installation.config_path(name).exists());
     create_directory(&installation.config_dir, 0o755)?;
+    let environment = installation.config_path(ENVIRONMENT_FILE);
+    if let (Ok(own), Some(shared)) = (std::fs::read(&environment), files.get(ENVIRONMENT_FILE))
+        && own != *shared
+    {
+        let kept = environment.with_extension("old");
+        std::fs::rename(&environment, &kept).with_context(|| format!("creating {}", kept.display()))?;
+    }
     shared_files::apply(installation, &files, &stored.references)?;
     if let Some(key) = key {
         certificates::open_ca(installation)?.merge(&stored.lists)?;
@@ -93,4 +98,25 @@ pub(super) fn settings(
 pub(super) fn finish(installation: &Installation, stored: &Stored, settings: &Settings) -> anyhow::Result<()> {
     installation.save_settings(settings)?;
     State::start(installation, stored)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_newcomer_takes_the_environment_of_the_members_and_keeps_a_copy_of_its_own() {
+        let dir = tempfile::tempdir().unwrap();
+        let installation = Installation::in_directory(dir.path());
+        std::fs::create_dir(&installation.config_dir).unwrap();
+        std::fs::write(installation.config_path(ENVIRONMENT_FILE), "KEY=stale\n").unwrap();
+        let mut stored = Stored::default();
+        stored
+            .files
+            .insert(ENVIRONMENT_FILE.to_owned(), b"KEY=current\n".to_vec());
+        receive(&installation, &stored, None).unwrap();
+        let read = |name| std::fs::read_to_string(installation.config_path(name)).unwrap();
+        assert_eq!(read(ENVIRONMENT_FILE), "KEY=current\n");
+        assert_eq!(read("environment.old"), "KEY=stale\n");
+    }
 }

@@ -53,5 +53,6 @@ pub(super) fn create_if_missing(installation: &Installation, settings: &mut Sett
     );
     settings.recovery_key_shown = false;
     installation.save_settings(settings)?;
+    super::wrapping_key::create_if_missing(installation)?;
     save(installation, &RecoveryKey::generate())
 }

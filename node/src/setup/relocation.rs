@@ -131,6 +131,19 @@ fn check_independent(installation: &Installation, dir: &Path, tables: &[Table]) 
             dir.display()
         );
     }
+    let partners = tables[2].get("partners").and_then(Value::as_table);
+    for (name, partner) in partners.into_iter().flatten() {
+        // `detach` turns the document folder off.
+        let keys = ["inbox", "outbox"].into_iter();
+        for key in keys.filter(|key| (name.as_str(), *key) != ("documents", "inbox")) {
+            let location = partner.get(key).and_then(Value::as_str);
+            ensure!(
+                location.is_none_or(|location| is_inside(location, dir)),
+                "partners.{name}.{key} in {} leads out of the copy; remove that partner, or give it other folders",
+                installation.config_path(PARTNERS_CONFIG).display()
+            );
+        }
+    }
     Ok(())
 }
 
@@ -241,6 +254,10 @@ mod tests {
         assert!(refusal().contains("node.data_dir"), "{}", refusal());
 
         fs::remove_file(&copy.data_dir).unwrap();
+        let partners = "[partners.documents]\ninbox = '/srv/documents'\n[partners.terminal]\noutbox = '/srv/edi/out'";
+        fs::write(copy.config_path(PARTNERS_CONFIG), partners).unwrap();
+        assert!(refusal().contains("partners.terminal.outbox"), "{}", refusal());
+
         let lifetime = std::time::Duration::from_secs(60);
         let ca = open_ca(&copy).unwrap();
         ca.issue(&"node/2".parse().unwrap(), &[], lifetime).unwrap();

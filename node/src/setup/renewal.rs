@@ -132,12 +132,13 @@ async fn renew_plain(
     let has_current_ca = stored.files.get(CA_CERTIFICATE).is_none_or(|ca| pem.ends_with(ca));
     installation.write_config(CRL_FILE, &stored.lists.crl)?;
     stored.files.retain(|name, _| name == NODE_CONFIG);
-    let (own, _) = shared_files::collect(installation)?;
-    exchange::receive(installation, &own, &stored, State::default())?;
+    // A mistake in the settings must not hold up the renewal.
+    let received = shared_files::collect(installation)
+        .and_then(|(own, _)| exchange::receive(installation, &own, &stored, State::default()));
 
     let is_current = |name| certificates::is_current(installation, NODE_IDENTITY, name, &[], SystemTime::now());
     if has_current_ca && is_current(NODE_IDENTITY.file) {
-        return Ok(Some(remote));
+        return received.map(|()| Some(remote));
     }
     let (private_key, public_key) = load_or_create_key(&installation.config_path(NEXT_KEY))?;
     match stored.renewals.get(&id) {
@@ -162,7 +163,7 @@ async fn renew_plain(
             response.map_err(|failure| anyhow!("the renewal could not be requested: {failure}"))?;
         }
     }
-    Ok(Some(remote))
+    received.map(|()| Some(remote))
 }
 
 /// Runs `setup --renew`, which has its own identity. Returns whether the cluster has the installation, and the messages.

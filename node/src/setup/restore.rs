@@ -20,7 +20,8 @@ use crate::output::print_stderr;
 const STAGING_DIRECTORY: &str = "restoring";
 const NEW_CA_NOTICE: &str = "Without the recovery key, this office has a new CA and a new recovery key. Accounts, \
     decisions and images are kept.\nEvery browser must import the new CA, and every system, device and person needs a \
-    new certificate.\nAdd secret files and credentials again, and register further scanners with the gateway's new key.";
+    new certificate.\nAdd secret files and credentials again, and register further scanners with the gateway's new key.\n\
+    The log's signing key cannot be read: run `portcullis log rotate-key --lost`, and give auditors the new key.";
 
 /// Restores the data, and the installation that it holds. The rest of setup then starts it like any other.
 pub(super) async fn restore(installation: &Installation, args: &mut SetupArgs, source: &str) -> anyhow::Result<()> {
@@ -56,7 +57,15 @@ pub(super) async fn restore(installation: &Installation, args: &mut SetupArgs, s
     let stored = decode(content.as_deref(), key.as_ref())?;
     let mut settings = None;
     if let Some(stored) = &stored {
+        let own_variables = std::fs::read_to_string(installation.config_path(ENVIRONMENT_FILE));
         newcomer::receive(installation, stored, key.as_ref())?;
+        // Credentials that were needed to reach the backup may be newer than those in it.
+        if let (Ok(own), Some(shared)) = (own_variables, stored.files.get(ENVIRONMENT_FILE)) {
+            installation.write_config(
+                ENVIRONMENT_FILE,
+                overlay_variables(&String::from_utf8_lossy(shared), &own),
+            )?;
+        }
         settings = Some(Settings {
             address: address.clone(),
             plain: false,
@@ -83,6 +92,14 @@ pub(super) async fn restore(installation: &Installation, args: &mut SetupArgs, s
         print_stderr(NEW_CA_NOTICE);
     }
     Ok(())
+}
+
+/// Returns the lines of the environment file `base` whose variables `newer` does not set, followed by `newer`.
+fn overlay_variables(base: &str, newer: &str) -> String {
+    let name = |line: &str| line.split('=').next().unwrap_or_default().trim().to_owned();
+    let replaced = Vec::from_iter(newer.lines().map(name));
+    let kept = base.lines().filter(|line| !replaced.contains(&name(line)));
+    kept.chain(newer.lines()).flat_map(|line| [line, "\n"]).collect()
 }
 
 fn decode(content: Option<&[u8]>, key: Option<&RecoveryKey>) -> anyhow::Result<Option<Stored>> {
@@ -155,4 +172,15 @@ fn detach(installation: &Installation, settings: &mut Settings) -> anyhow::Resul
         settings.backup_to
     ));
     configuration::update_config(installation, NODE_CONFIG, vec![("archive", None)])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn newer_credentials_replace_those_of_the_backup_and_keep_its_other_variables() {
+        let merged = overlay_variables("KEY=old\nWORKER_OPTIONS=--keep-days=30", "KEY=new\n");
+        assert_eq!(merged, "WORKER_OPTIONS=--keep-days=30\nKEY=new\n");
+    }
 }

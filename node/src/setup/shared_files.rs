@@ -3,8 +3,10 @@
 use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};
 
-use anyhow::{Context as _, anyhow, ensure};
+use anyhow::{Context as _, anyhow, bail, ensure};
+use portcullis_config::NodeConfig;
 use portcullis_identity::authority::CRL_FILE;
+use portcullis_identity::recovery_key::WRAPPING_KEY_FILE;
 use toml::{Table, Value};
 
 use super::certificates::HOLDERS;
@@ -20,7 +22,9 @@ use crate::output::print_stderr;
 /// The files that mix shared keys with those of one machine.
 pub(super) const SETTINGS_FILES: [&str; 4] = [NODE_CONFIG, GATEWAY_CONFIG, PARTNERS_CONFIG, SETTINGS_FILE];
 /// Shared although no setting names them.
-const OTHER_FILES: [&str; 4] = [CA_CERTIFICATE, CA_KEY, GATEWAY_KEY, ENVIRONMENT_FILE];
+const OTHER_FILES: [&str; 5] = [CA_CERTIFICATE, CA_KEY, GATEWAY_KEY, WRAPPING_KEY_FILE, ENVIRONMENT_FILE];
+/// Keeps the sections of the node's configuration that could not be applied. A restore may leave no other copy.
+const OMITTED_SECTIONS: &str = "node.toml.omitted";
 /// Far above any mapping, layout or key. The cluster stores 2 MiB in all.
 const MAX_FILE_BYTES: u64 = 512 << 10;
 
@@ -138,7 +142,10 @@ pub(super) fn collect(installation: &Installation) -> anyhow::Result<(Files, BTr
 
 /// Fails if a service would not start with this machine's settings, so that a mistake does not reach the other members.
 pub(super) fn validate(installation: &Installation) -> anyhow::Result<()> {
-    load_node_config(installation)?;
+    let config = load_node_config(installation)?;
+    if let Some(missing) = named_files(&config).find(|file| !installation.config_dir.join(file).exists()) {
+        bail!("{NODE_CONFIG} names {}, which does not exist", missing.display());
+    }
     let (gateway, partners) = (
         installation.config_path(GATEWAY_CONFIG),
         installation.config_path(PARTNERS_CONFIG),
@@ -148,6 +155,29 @@ pub(super) fn validate(installation: &Installation) -> anyhow::Result<()> {
         portcullis_gateway::edi::check_settings(&partners).map_err(|failure| anyhow!("{failure}"))?;
     }
     Ok(())
+}
+
+/// Returns the files in the shared sections, which a node opens when it starts.
+fn named_files(config: &NodeConfig) -> impl Iterator<Item = &PathBuf> {
+    let mut files = vec![&config.webhooks.authorities];
+    if let Some(provider) = &config.login.provider {
+        files.extend([&provider.secret, &provider.authorities]);
+    }
+    files.extend(config.tls.iter().map(|tls| &tls.authorities));
+    files.extend(config.telemetry.iter().map(|telemetry| &telemetry.authorities));
+    files.extend(config.witnesses.iter().map(|witness| &witness.authorities));
+    for server in &config.model_servers {
+        files.extend([&server.authorities, &server.token_file]);
+    }
+    for partner in &config.partners {
+        files.extend([
+            &partner.certificate,
+            &partner.key,
+            &partner.authorities,
+            &partner.revoked,
+        ]);
+    }
+    files.into_iter().flatten()
 }
 
 /// Writes shared files to this machine, and keeps its own keys.
@@ -183,7 +213,7 @@ pub(super) fn local_table(
     let own = read_config(installation, name)?;
     let mut shared: Table = toml::from_slice(content).with_context(|| format!("the shared {name} is invalid"))?;
     remove_machine_keys(name, &mut shared);
-    let mut table = Table::new();
+    let (mut table, mut omitted) = (Table::new(), Table::new());
     for (section, value) in shared {
         let named = strings(&value).into_iter().filter(|text| references.contains(*text));
         let missing = named
@@ -196,10 +226,22 @@ pub(super) fn local_table(
             ));
         }
         let value = match missing.is_some() && name == NODE_CONFIG {
-            true => own.get(&section).cloned(),
+            true => {
+                omitted.insert(section.clone(), localized(installation, value));
+                own.get(&section).cloned()
+            }
             false => Some(localized(installation, value)),
         };
         table.extend(value.map(|value| (section, value)));
+    }
+    if !omitted.is_empty() {
+        installation.write_config(OMITTED_SECTIONS, toml::to_string(&omitted)?)?;
+        let path = installation.config_path(OMITTED_SECTIONS);
+        print_stderr(format!("The sections that were not applied are in {}.", path.display()));
+    }
+    if name == PARTNERS_CONFIG {
+        let state_dir = installation.edi_state.display().to_string();
+        table.insert("state_dir".to_owned(), Value::from(state_dir));
     }
     for key in machine_keys(name) {
         if let Some(value) = dotted_value(&own, key) {
@@ -277,8 +319,32 @@ mod tests {
             Vec::from_iter(read_config(&member, NODE_CONFIG).unwrap().keys().cloned())
         };
         assert_eq!(sections(), ["visits"]);
+        assert!(read_config(&member, OMITTED_SECTIONS).unwrap().contains_key("login"));
         std::fs::write(member.config_path("login.secret"), "secret").unwrap();
         assert_eq!(sections(), ["login", "visits"]);
+    }
+
+    #[test]
+    fn a_member_gets_its_own_state_directory_for_a_new_document_folder() {
+        let dir = tempfile::tempdir().unwrap();
+        let member = machine(dir.path(), &[]);
+        let partners = "[partners.documents]\ninbox = '/srv/documents'\nterminal = 'T1'\n";
+        let files = Files::from([(PARTNERS_CONFIG.to_owned(), partners.into())]);
+        apply(&member, &files, &BTreeSet::new()).unwrap();
+        let received = read_config(&member, PARTNERS_CONFIG).unwrap();
+        assert_eq!(received["state_dir"].as_str(), member.edi_state.to_str());
+        assert!(!collect(&member).unwrap().0[PARTNERS_CONFIG].starts_with(b"state_dir"));
+    }
+
+    #[test]
+    fn a_setting_that_names_a_missing_file_is_not_shared() {
+        let dir = tempfile::tempdir().unwrap();
+        let node = "[node]\ndata_dir = 'DIR/data'\n[webhooks]\nauthorities = 'DIR/config/typo.pem'\n";
+        let error = validate(&machine(dir.path(), &[(NODE_CONFIG, node)])).unwrap_err();
+        assert!(
+            error.to_string().contains("typo.pem, which does not exist"),
+            "{error:#}"
+        );
     }
 
     #[test]

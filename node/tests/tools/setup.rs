@@ -106,6 +106,12 @@ impl Installation {
         Box::pin(self.wait_for("setup --dir site --renew", |result| result["stored"] == true)).await;
     }
 
+    /// Returns the key with which this machine's node signs checkpoints.
+    async fn log_key(&self) -> String {
+        let printed = self.run(&format!("log key --endpoint 127.0.0.1:{}", self.port)).await;
+        printed["key"].as_str().unwrap().to_owned()
+    }
+
     /// Saves a scan in the scanner's folder, and waits until the cluster has it.
     async fn scan(&self) {
         let samples = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/samples");

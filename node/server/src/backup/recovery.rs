@@ -7,6 +7,8 @@ use std::path::Path;
 use anyhow::{Context as _, ensure};
 use portcullis_consensus::{Disk as _, StdDisk};
 use portcullis_domain::id::{ClusterId, NodeId};
+use portcullis_identity::authority::replace_secret;
+use portcullis_identity::recovery_key::WRAPPING_KEY_FILE;
 
 use super::restore::link_all;
 use super::{
@@ -46,6 +48,9 @@ pub async fn recover(
     write_manifest(&backup, &open_history(&backup)?, old_cluster, node)?;
     let restored = restore(&backup, to, cluster, node, address)?;
     super::access_log::copy(data_dir, node, to)?;
+    if let Ok(key) = std::fs::read_to_string(data_dir.join(WRAPPING_KEY_FILE)) {
+        replace_secret(&to.join(WRAPPING_KEY_FILE), &key)?;
+    }
     Ok((node, restored))
 }
 

@@ -11,6 +11,7 @@ use portcullis_consensus::{Connector, Consensus};
 use portcullis_domain::id::{ClusterId, Digest, NodeId};
 use portcullis_domain::mutant;
 use portcullis_domain::replica_placement::Layout;
+use portcullis_identity::recovery_key::RecoveryKey;
 use portcullis_personal::{Lookup, Record};
 use portcullis_proto::internal::v1 as pb;
 use portcullis_proto::internal::v1::personal_records_client::PersonalRecordsClient;
@@ -248,11 +249,7 @@ impl Peers {
             if ids.is_empty() {
                 break;
             }
-            let time_limit = if self.heartbeats.is_up(peer.node) {
-                FETCH_IDLE_TIMEOUT
-            } else {
-                DOWN_PEER_TIMEOUT
-            };
+            let time_limit = self.response_timeout(peer.node);
             let activity = Activity::default();
             let get = activity.track(request_with_cluster_id(self.cluster, pb::GetPersonalRequest { ids }));
             let call = peer.client.get(get);
@@ -277,6 +274,26 @@ impl Peers {
             }
         }
         (found, all_responded)
+    }
+
+    /// Returns the wrapping key of the first peer that responds with one.
+    pub(super) async fn fetch_wrapping_key(&self) -> Option<RecoveryKey> {
+        for mut peer in self.all() {
+            let request = request_with_cluster_id(self.cluster, pb::GetWrappingKeyRequest {});
+            let response = timeout(self.response_timeout(peer.node), peer.client.get_wrapping_key(request)).await;
+            let response = response.ok().and_then(Result::ok);
+            if let Some(key) = response.and_then(|response| response.into_inner().key.parse().ok()) {
+                return Some(key);
+            }
+        }
+        None
+    }
+
+    fn response_timeout(&self, node: NodeId) -> Duration {
+        match self.heartbeats.is_up(node) {
+            true => FETCH_IDLE_TIMEOUT,
+            false => DOWN_PEER_TIMEOUT,
+        }
     }
 
     /// Returns the peers that do not confirm all erasures up to `log_size` in time, each with a flag that is true if

@@ -118,4 +118,15 @@ impl PersonalRecords for ReplicaService {
         }
         Ok(Response::new(response))
     }
+
+    async fn get_wrapping_key(
+        &self,
+        request: Request<pb::GetWrappingKeyRequest>,
+    ) -> Result<Response<pb::GetWrappingKeyResponse>, Status> {
+        self.check_cluster(&request)?;
+        let key = self.0.local_wrapping_key().map(|key| key.to_string());
+        Ok(Response::new(pb::GetWrappingKeyResponse {
+            key: key.unwrap_or_default(),
+        }))
+    }
 }

@@ -82,9 +82,18 @@ impl GrpcServices {
         };
         let is_forwarded_by_node = rpc.caller.passed_on && rpc.caller.authenticated_name().is_none();
         // Terminals and devices have these roles too, and must not stop an office's services by taking their leases.
-        let is_other_name = rpc.caller.authenticated_name().is_some_and(|name| name.to_string() != name_after_setup);
-        if is_other_name && self.core.consensus.with_ledger(|ledger| ledger.installation_version() > 0) {
-            let message = format!("only {name_after_setup} may hold this lease; run a further gateway without --member");
+        let is_other_name = rpc
+            .caller
+            .authenticated_name()
+            .is_some_and(|name| name.to_string() != name_after_setup);
+        if is_other_name
+            && self
+                .core
+                .consensus
+                .with_ledger(|ledger| ledger.installation_version() > 0)
+        {
+            let message =
+                format!("only {name_after_setup} may hold this lease; run a further gateway without --member");
             return Err(status::denied(Code::PermissionDenied, "NOT_PERMITTED", &message));
         }
         if is_forwarded_by_node || self.core.access.has_role(&rpc.caller, roles) {

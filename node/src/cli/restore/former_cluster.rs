@@ -48,7 +48,7 @@ pub(super) async fn ensure_stopped(ledger: &Ledger, configured: Vec<String>) -> 
         .with_hint("for a test copy that no gateway or client will use, add --rehearsal"))
 }
 
-/// Returns the addresses at which `cluster` responds, if they are a majority of its voters or one of them has a quorum.
+/// Returns the addresses at which `cluster` responds, if they are a majority of its voters or one of them may have a quorum.
 fn running_at<'a>(cluster: &str, probes: &'a [Probe]) -> Option<Vec<&'a str>> {
     let is_member = |probe: &&Probe| match &probe.response {
         Ok(status) => status.cluster_id == cluster,
@@ -58,10 +58,10 @@ fn running_at<'a>(cluster: &str, probes: &'a [Probe]) -> Option<Vec<&'a str>> {
     let members = Vec::from_iter(probes.iter().filter(is_member));
     let voters = probes.iter().filter(|probe| probe.is_voter).count();
     let is_majority = members.iter().filter(|probe| probe.is_voter).count() * 2 > voters;
-    let has_quorum = members
-        .iter()
-        .any(|probe| probe.response.as_ref().is_ok_and(|status| status.has_quorum));
-    (is_majority || has_quorum).then(|| members.iter().map(|probe| probe.address.as_str()).collect())
+    // An empty machine has no certificate, so it cannot ask whether a node has a quorum with later members.
+    let may_have_quorum = |probe: &&Probe| !probe.response.as_ref().is_ok_and(|status| !status.has_quorum);
+    (is_majority || members.iter().any(may_have_quorum))
+        .then(|| members.iter().map(|probe| probe.address.as_str()).collect())
 }
 
 #[cfg(test)]
@@ -101,6 +101,7 @@ mod tests {
     fn a_quorum_of_nodes_that_joined_after_the_backup_prevents_a_restore() {
         assert!(is_running(&["down", "down", "ours+"], &[]));
         assert!(is_running(&["down"], &["ours+"]));
+        assert!(is_running(&["down", "down", "rejects"], &[]));
     }
 
     #[test]

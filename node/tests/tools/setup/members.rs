@@ -120,10 +120,11 @@ async fn a_valid_setting_reaches_the_other_member_and_an_invalid_one_holds_up_no
     let list = format!("--identity system-tos-1.pem lane ls --endpoint {}", second.endpoint());
     first.wait_for(&list, |_| true).await;
     first.append(GATEWAY_CONFIG, "unknown_key = 1");
-    first.run(&format!("pki revoke --dir {CA_DIR} system/tos-1")).await;
     let renewal = first.command("setup --dir site --renew").output().await.unwrap();
     let warning = String::from_utf8_lossy(&renewal.stderr);
     assert!(warning.contains("unknown_key"), "{warning}");
+    first.append(GATEWAY_CONFIG, "unclosed = \"");
+    first.run(&format!("pki revoke --dir {CA_DIR} system/tos-1")).await;
     second.exchange().await;
     first.wait_until_rejected(second, "system-tos-1.pem").await;
     assert_eq!(second.read(GATEWAY_CONFIG), received);
@@ -195,6 +196,8 @@ async fn an_added_node_becomes_a_plain_member_that_is_renewed_and_then_a_full_on
         (!is_due()).then_some(()).ok_or_else(|| "it is still due".to_owned())
     }))
     .await;
+    // The first node encrypts the log's key, and this one can sign with it all the same.
+    assert_eq!(first.log_key().await, added.log_key().await);
     // The renewed certificate must also get the node back into the cluster.
     stop(setup).await;
     let refusal = added.try_run("setup --dir site --time-zone UTC").await.unwrap_err();

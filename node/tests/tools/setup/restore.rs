@@ -138,3 +138,41 @@ async fn a_rehearsal_leaves_the_backups_and_documents_of_the_office_alone() {
     .await;
     stop(in_office).await;
 }
+
+#[tokio::test]
+#[ignore = "slow: setup"]
+async fn a_backup_yields_the_signing_key_of_the_log_only_with_the_recovery_key() {
+    let mut office = Installation::new();
+    let setup = office.setup("--address 127.0.0.1").await;
+    let trusted = office.log_key().await;
+    office.exchange().await;
+    // The first call may join an earlier backup.
+    for _ in 0..2 {
+        office.wait_for("backup", |_| true).await;
+    }
+    stop(setup).await;
+    let restore = format!(
+        "--address 127.0.0.1 --restore {}",
+        office.path("site/backups").display()
+    );
+    let follow = format!("log key --follow {trusted}");
+
+    let mut with_key = Installation::new();
+    std::fs::write(
+        with_key.path("key.txt"),
+        office.summary["recovery_key"].as_str().unwrap(),
+    )
+    .unwrap();
+    let setup = with_key.setup(&format!("{restore} --recovery-key key.txt")).await;
+    assert_ne!(with_key.run(&follow).await["key"], trusted);
+    stop(setup).await;
+
+    let mut without_key = Installation::new();
+    let setup = without_key.setup(&restore).await;
+    let refusal = without_key.try_run("log key").await.unwrap_err();
+    assert!(refusal.contains("log rotate-key --lost"), "{refusal}");
+    without_key.run("log rotate-key --lost --reason restored").await;
+    assert_ne!(without_key.log_key().await, trusted);
+    without_key.try_run(&follow).await.unwrap_err();
+    stop(setup).await;
+}

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use portcullis_consensus::View;
 use portcullis_domain::command::ClusterCommand;
 use portcullis_domain::ledger::{Ledger, LogKey};
+use portcullis_domain::version::Rule;
 use portcullis_tlog::{Endorsement, KeyChain, KeyKind, Signer, VerifierKey, origin};
 use portcullis_wire::status;
 use tonic::{Code, Status};
@@ -14,6 +15,8 @@ use crate::services::{Core, READ_RETRY_DELAY};
 
 /// Enough attempts to create a key, or lose the creation race to another node, and then use the key.
 const MAX_ATTEMPTS: usize = 4;
+/// A record of this size is an unencrypted key.
+const SEED_BYTES: usize = 32;
 
 /// Returns a quorum-confirmed view and the signing key valid in that view, creating a key if needed.
 pub(super) async fn signer(core: &Core) -> Result<(Arc<View>, Signer), Status> {
@@ -35,8 +38,9 @@ pub(super) async fn signer(core: &Core) -> Result<(Arc<View>, Signer), Status> {
             // Retry once: another node may have just replaced the key and erased its secret.
             (Some(key), None) if !key.lost => {
                 if key_without_secret.replace(key.public) == Some(key.public) {
-                    let detail = "no node has the secret of the log's signing key; an administrator can replace it with \
-                               `portcullis log rotate-key --lost`";
+                    let detail = "no responding node can read the log's signing key; start all nodes, and if `portcullis \
+                                  setup` manages them, run it again. Otherwise an administrator can replace the key \
+                                  with `portcullis log rotate-key --lost`";
                     return Err(status::denied(Code::FailedPrecondition, "LOG_KEY_LOST", detail));
                 }
             }
@@ -48,18 +52,32 @@ pub(super) async fn signer(core: &Core) -> Result<(Arc<View>, Signer), Status> {
 }
 
 async fn read_secret(core: &Core, key: &LogKey) -> Result<Option<Signer>, Status> {
-    let seed = core.personal.get(key.secret).await?.found();
+    let seed = match core.personal.get(key.secret).await?.found() {
+        Some(encrypted) if encrypted.len() != SEED_BYTES => {
+            let wrapping = core.personal.wrapping_key().await;
+            wrapping.and_then(|wrapping| wrapping.decrypt(&encrypted, &key.public))
+        }
+        seed => seed,
+    };
     let signer = seed.and_then(|seed| Some(Signer::new(origin(key.cluster), seed.try_into().ok()?)));
     Ok(signer.filter(|signer| signer.verifier().public_key() == key.public))
 }
 
 /// Stores a new secret on a quorum, logs its public key, and erases the previous secret.
 async fn create(core: &Core, previous: Option<&LogKey>, endorser: Option<Signer>) -> Result<(), Status> {
-    let seed: [u8; 32] = rand::random();
+    let seed: [u8; SEED_BYTES] = rand::random();
     let key = Signer::new(origin(core.cluster), seed).verifier();
+    // Nodes of earlier releases cannot read an encrypted key.
+    let may_encrypt = |ledger: &Ledger| ledger.is_rule_active(Rule::InstallationIsStored);
+    let wrapping = core.personal.wrapping_key().await;
+    let content = match wrapping.filter(|_| core.consensus.with_ledger(may_encrypt)) {
+        Some(wrapping) => wrapping.encrypt(&seed, &key.public_key()),
+        None => Some(seed.to_vec()),
+    };
+    let content = content.ok_or_else(|| status::internal("the log's signing key could not be encrypted"))?;
     let command = ClusterCommand::SetLogKey {
         public: key.public_key(),
-        secret: core.personal.put(Kind::LogKey, seed.to_vec()).await?,
+        secret: core.personal.put(Kind::LogKey, content).await?,
         endorsement: endorser.map(|old| Endorsement::sign(&old, key).signature),
         replaces: previous.map(|old| old.public),
     };
