@@ -149,6 +149,10 @@ fn run_node(args: &NodeRunArgs) -> anyhow::Result<()> {
 }
 
 fn serve(mut config: NodeConfig, args: &NodeRunArgs) -> anyhow::Result<()> {
+    let beside_config = || Some(args.config.with_file_name("languages")).filter(|directory| directory.is_dir());
+    if let Some(directory) = config.node.languages_dir.clone().or_else(beside_config) {
+        portcullis_console::load_languages(&directory).map_err(anyhow::Error::msg)?;
+    }
     config.telemetry = telemetry::with_environment(config.telemetry);
     let log_filter = telemetry::init_logging(&config.log)?;
     raise_file_limit();
@@ -179,6 +183,7 @@ fn serve(mut config: NodeConfig, args: &NodeRunArgs) -> anyhow::Result<()> {
         let platform = Platform {
             // The routes of the web console.
             pages: Arc::new(portcullis_console::router),
+            translate: portcullis_console::translate_detail,
             ..Platform::real()
         };
         process::run_on(&platform, config, shutdown, &supervisor::report_readiness).await

@@ -34,6 +34,9 @@ pub trait Call: prost::Message {
 
 include!(concat!(env!("OUT_DIR"), "/calls.rs"));
 
+/// The metadata key under which a refusal carries its encoded [`v1::Detail`], unless that is long.
+pub const REFUSAL_DETAIL_KEY: &str = "portcullis-detail-bin";
+
 /// The API names of all event kinds.
 pub const EVENT_KINDS: &[&str] = include!(concat!(env!("OUT_DIR"), "/event_kinds.rs"));
 

@@ -214,6 +214,7 @@ impl Machine {
             open_archive: Arc::clone(&self.inner.open_archive),
             // Simulated nodes serve no web console.
             pages: no_console(),
+            translate: |_, _| None,
         }
     }
 }

@@ -63,6 +63,11 @@ section! {
             "The node's failure domain, such as a site, room or availability zone: 1 to 64 letters, digits, `-`, `_` \
              or `.`. Replicas of a raw reading go to different zones.",
         }
+        /// The office's corrections and additions to the built-in languages.
+        pub languages_dir: Option<PathBuf> {
+            Text, Absent("`languages` beside the configuration file, if it exists"),
+            "Folder of `TAG/*.ftl` files that correct or add [languages](languages.md). Read at startup.",
+        }
     }
 }
 

@@ -136,7 +136,7 @@ fn rejects_unknown_and_malformed_overrides() {
         problems(MINIMAL, &[], &["node.idd=2", "quiet"]),
         [
             "--set node.idd: node.idd: unknown key; did you mean node.id? \
-             Valid keys in [node]: id, data_dir, listen, advertise, capacity, zone",
+             Valid keys in [node]: id, data_dir, listen, advertise, capacity, zone, languages_dir",
             "--set quiet: expected KEY=VALUE, such as raft.heartbeat_ms=100",
         ]
     );

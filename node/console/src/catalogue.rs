@@ -12,15 +12,17 @@ pub(crate) struct Catalogue {
     /// Patterns that start with literal text come before those that start with a placeholder. Within each group, longer
     /// patterns come first.
     patterns: Vec<(String, String)>,
+    decimal_mark: String,
 }
 
 impl Catalogue {
-    pub(crate) fn from_po(po: &str) -> Self {
+    pub(crate) fn from_po(po: &str, decimal_mark: &str) -> Self {
         let (mut patterns, exact): (Vec<_>, Vec<_>) = entries(po).partition(|(source, _)| source.contains("{}"));
         patterns.sort_by_key(|(source, _)| (source.starts_with("{}"), Reverse(source.len())));
         Self {
             exact: exact.into_iter().collect(),
             patterns,
+            decimal_mark: decimal_mark.to_owned(),
         }
     }
 
@@ -31,7 +33,12 @@ impl Catalogue {
 
     fn translate(&self, text: &str, lookups_left: &mut u32) -> Option<String> {
         *lookups_left = lookups_left.checked_sub(1)?;
-        if let Some(known) = self.exact.get(text).cloned().or_else(|| localize_number(text)) {
+        if let Some(known) = self
+            .exact
+            .get(text)
+            .cloned()
+            .or_else(|| localize_number(text, &self.decimal_mark))
+        {
             return Some(known);
         }
         // Codes, times and digests are the same in every language.
@@ -52,7 +59,7 @@ impl Catalogue {
         for (piece, &variable) in pieces.zip(variables) {
             let (kind, after) = piece.split_once('}')?;
             let part = match kind {
-                "n" => localize_number(variable)?,
+                "n" => localize_number(variable, &self.decimal_mark)?,
                 "t" => self.translate(variable, lookups_left)?,
                 "w" => self
                     .translate(variable, lookups_left)
@@ -94,9 +101,9 @@ fn match_pattern<'a>(pattern: &str, text: &'a str) -> Option<Vec<&'a str>> {
     Some(parts)
 }
 
-/// Rewrites a number or percentage with a decimal comma. Returns `None` for other text.
-fn localize_number(text: &str) -> Option<String> {
+/// Rewrites a number or percentage with `decimal_mark`. Returns `None` for other text.
+fn localize_number(text: &str, decimal_mark: &str) -> Option<String> {
     let digits = text.trim_end_matches(['%', ' ']);
     let is_number = digits.ends_with(|last: char| last.is_ascii_digit()) && digits.parse::<f64>().is_ok();
-    is_number.then(|| text.replace('.', ","))
+    is_number.then(|| text.replace('.', decimal_mark))
 }

@@ -4,7 +4,7 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 
 use crate::formatting::modality_label;
-use crate::language::{Language, language, say};
+use crate::language::{say, untranslated_tag};
 
 /// Returns the display name of a check. The checks of further sensors are named after them.
 pub(crate) fn check_label(name: &str) -> String {
@@ -61,7 +61,7 @@ fn explanation(check: &pb::Check) -> Markup {
     html! {
         @match check.facts.as_ref().and_then(crate::detail::translate) {
             Some(translated) => (translated),
-            None => span lang=[(language() != Language::English).then_some("en")] { (check.detail) },
+            None => span lang=[untranslated_tag()] { (check.detail) },
         }
         @if !notes.is_empty() { " " span.m { "(" (notes.join(", ")) ")" } }
     }

@@ -1,23 +1,21 @@
-//! Maps between country codes and their English and German names.
+//! Maps between country codes and their names. A message in `countries.ftl` has a country's name, and after semicolons
+//! any other names that officers may type.
 
 use any_ascii::any_ascii;
 
-use crate::language::{language, say};
+use crate::language::{Language, language, say, translate_code};
 
-/// Iterates over each country's code and its names, which are separated by semicolons.
-fn countries() -> impl Iterator<Item = (&'static str, &'static str)> {
-    include_str!("../texts/countries.txt")
-        .lines()
-        .filter_map(|line| line.split_once(';'))
+/// Iterates over each country's code and its names in every language, starting with the user's.
+fn countries() -> impl Iterator<Item = (&'static str, String)> {
+    let others = Language::all().filter(|other| *other != language());
+    let languages = std::iter::once(language()).chain(others);
+    languages.flat_map(|language| language.texts_with_prefix("country-name-".to_owned()))
 }
 
 /// Returns the country's name in the user's language.
-pub(crate) fn name(code: &str) -> Option<&'static str> {
-    countries()
-        .find(|(known, _)| *known == code)?
-        .1
-        .split(';')
-        .nth(language() as usize)
+pub(crate) fn name(code: &str) -> Option<String> {
+    let names = translate_code("country-name", code, "")?;
+    names.split(';').next().map(str::to_owned)
 }
 
 /// Parses a list of country names or codes into codes. The error is a user-facing message.
@@ -71,6 +69,9 @@ mod tests {
     fn parses_names_and_codes_and_rejects_typos() {
         let parsed = parse_list("Ecuador, costa rica; Türkei, cote d'ivoire, UK, cu ba").unwrap();
         assert_eq!(parsed, ["EC", "CR", "TR", "CI", "GB", "CU", "BA"]);
+        assert_eq!(parse_list("Pays-Bas, Alemania").unwrap(), ["NL", "DE"]);
+        assert_eq!(name("GB").unwrap(), "United Kingdom");
+        assert_eq!(crate::language::in_german(|| name("TR")).unwrap(), "Türkei");
         assert!(parse_list("EC, Equador").unwrap_err().contains("Equador"));
     }
 }

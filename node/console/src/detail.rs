@@ -5,15 +5,19 @@ mod legacy;
 use fluent_bundle::FluentArgs;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::detail_value::Kind;
+use prost::Message as _;
+use tonic::Status;
 
 use crate::language::{Language, language, try_format};
 
-/// Renders a detail in the user's language. Returns `None` for English, which the node sends as text, and if the
-/// message of the detail or of a nested one is missing.
+/// Renders a detail in the language with this tag. Returns `None` if the language or a message is missing.
+pub fn translate_detail(tag: &str, detail: &pb::Detail) -> Option<String> {
+    Language::from_code(tag)?.scope(|| translate(detail))
+}
+
+/// Renders a detail in the user's language. Returns `None` if the message of the detail or of a nested one is missing.
+/// The English folder has none, because the node sends English as text.
 pub(crate) fn translate(detail: &pb::Detail) -> Option<String> {
-    if language() == Language::English {
-        return None;
-    }
     let mut args = FluentArgs::new();
     for pb::DetailArgument { name, value } in &detail.arguments {
         match value.as_ref()?.kind.as_ref()? {
@@ -43,6 +47,11 @@ fn nested_detail(argument: &pb::DetailArgument) -> Option<&pb::Detail> {
         Kind::Detail(detail) => Some(detail),
         _ => None,
     }
+}
+
+pub(crate) fn translate_refusal(status: &Status) -> Option<String> {
+    let encoded = status.metadata().get_bin(portcullis_proto::REFUSAL_DETAIL_KEY)?;
+    translate(&pb::Detail::decode(encoded.to_bytes().ok()?).ok()?)
 }
 
 pub(crate) fn translate_finding(finding: &pb::Finding) -> Option<String> {
@@ -147,6 +156,17 @@ mod tests {
         );
         assert_eq!(translate(&known), None);
         assert_eq!(in_german(|| translate(&radiation("unknown"))), None);
+    }
+
+    #[test]
+    fn a_refusal_is_translated_from_its_facts() {
+        let mut status = Status::aborted("JOB_CONFLICT: different word order");
+        assert_eq!(in_german(|| translate_refusal(&status)), None);
+        let value = tonic::metadata::MetadataValue::from_bytes(&facts("match-word-order", []).encode_to_vec());
+        status
+            .metadata_mut()
+            .insert_bin(portcullis_proto::REFUSAL_DETAIL_KEY, value);
+        assert_eq!(in_german(|| translate_refusal(&status)).unwrap(), "andere Wortfolge");
     }
 
     #[test]

@@ -7,7 +7,7 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::event::Details;
 
 pub(crate) use crate::language::format_number;
-use crate::language::{Language, language, port_time_zone, say, translate_code};
+use crate::language::{format_date, language, port_time_zone, say, translate_code};
 
 const MINUTE_MS: u64 = 60_000;
 const HOUR_MS: u64 = 60 * MINUTE_MS;
@@ -79,7 +79,9 @@ pub(crate) fn time_element(at: u64, text: &str) -> Markup {
 
 /// Renders the full date, time and zone, for records.
 pub(crate) fn full_timestamp(at: u64) -> Markup {
-    time_element(at, &to_port_time(at).strftime("%Y-%m-%d %H:%M:%S %Z").to_string())
+    let local = to_port_time(at);
+    let text = format!("{} {}", format_date(local.date()), local.strftime("%H:%M:%S %Z"));
+    time_element(at, &text)
 }
 
 /// Formats the local time as `HH:MM`.
@@ -153,10 +155,7 @@ pub(crate) fn format_one_decimal(value: f64) -> String {
 
 /// Localises the decimal separator in `text`.
 pub(crate) fn localize_decimal_point(text: &str) -> String {
-    match language() {
-        Language::English => text.to_owned(),
-        Language::German => text.replace('.', ","),
-    }
+    text.replace('.', language().decimal_mark())
 }
 
 /// Formats a score given in milli-decibans as decibans (10 × log10 of an odds ratio), using the Unicode minus sign.
@@ -205,11 +204,14 @@ pub(crate) fn family_display_name(built_in: pb::ThreatFamily, custom: &str) -> S
     }
 }
 
-/// Adapts a heading for use mid-sentence. English lowercases the first letter, except in "X-ray" and "NQR"; German is
-/// unchanged.
+/// Adapts a heading for use mid-sentence. Lowercases the first letter, except in words such as "X-ray" and "NQR", and in
+/// languages that capitalise nouns.
 pub(crate) fn lowercase_mid_sentence(name: &str) -> String {
-    match name.as_bytes() {
-        [b'A'..=b'Z', b'a'..=b'z', ..] if language() == Language::English => name[..1].to_lowercase() + &name[1..],
+    let mut letters = name.chars();
+    match (letters.next(), letters.next()) {
+        (Some(first), Some(second)) if second.is_lowercase() && say!("language-capitalises-nouns") != "yes" => {
+            format!("{}{}", first.to_lowercase(), &name[first.len_utf8()..])
+        }
         _ => name.to_owned(),
     }
 }
@@ -381,6 +383,13 @@ mod tests {
     }
 
     #[test]
+    fn headings_lose_their_capital_unless_the_language_capitalises_nouns() {
+        let lowered = ["Weapons", "Élément", "X-ray", "NQR", ""].map(lowercase_mid_sentence);
+        assert_eq!(lowered, ["weapons", "élément", "X-ray", "NQR", ""]);
+        assert_eq!(in_german(|| lowercase_mid_sentence("Waffen")), "Waffen");
+    }
+
+    #[test]
     fn formats_only_standard_container_numbers() {
         let html = container_number("WQHU5425441").into_string();
         assert_eq!(html, "<span class=\"id\"><span>WQHU</span><i>542544</i><b>1</b></span>");
@@ -406,6 +415,13 @@ mod tests {
         });
         let expected = ["Mo 5. Jan", "08:14:18", "CET", "2026-01-05T07:14:18Z"].map(str::to_owned);
         assert_eq!([german.0, german.1, german.2, german.3], expected);
+        assert!(
+            full_timestamp(MORNING)
+                .into_string()
+                .contains(">2026-01-05 07:14:18 UTC<")
+        );
+        let german = in_german(|| full_timestamp(MORNING)).into_string();
+        assert!(german.contains(">05.01.2026 08:14:18 CET<"), "{german}");
         // 23:00 UTC is already the next day in the port's time zone.
         let (late, next) = (MORNING - MORNING % DAY_MS + 23 * HOUR_MS, MORNING + DAY_MS);
         assert!(in_german(|| time(late, next)).into_string().contains(">00:00<"));

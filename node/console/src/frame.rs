@@ -396,11 +396,12 @@ pub(crate) fn format_sentence(text: &str) -> String {
 
 /// Renders buttons that switch to the other languages.
 pub(crate) fn language_switcher(back: &str) -> Markup {
-    let others = Language::ALL.into_iter().filter(|other| *other != language());
+    let others = Language::all().filter(|other| *other != language());
     html! {
         form.inline method="post" action="/language" {
             input type="hidden" name="back" value=(back);
-            @for other in others { button.link name="language" value=(other.code()) lang=(other.code()) { (other.name()) } }
+            @for other in others { button.link name="language" value=(other.code()) lang=(other.code()) { (other.name()) } " " }
+            @if let Some(note) = language().own_text("language-note") { span.m { (note) } }
         }
     }
 }
@@ -500,6 +501,9 @@ pub(crate) fn status_message(status: &Status) -> Markup {
         .filter(|(reason, _)| reason.starts_with(|first: char| first.is_ascii_uppercase()));
     let reason = parts.and_then(|(reason, _)| reason.split(' ').next());
     let translated = reason.and_then(|reason| translate_code("refusal", reason, ""));
+    if let Some(detail) = crate::detail::translate_refusal(status) {
+        return html! { (format_sentence(&detail)) };
+    }
     let detail = format_sentence(parts.map_or(text, |(_, rest)| rest));
     html! {
         @match translated { Some(translated) => { (translated) " " span.m.s lang="en" { (detail) } } None => (detail) }

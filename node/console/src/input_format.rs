@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 use jiff::civil::{Date, DateTime};
 
-use crate::language::{Language, format_number, language, port_time_zone};
+use crate::language::{format_date, format_number, language, port_time_zone};
 
 /// Parses a date written as `2026-01-05` or `5.1.2026`. Rejects slashes, for which the order of day and month varies by
 /// country.
@@ -45,7 +45,7 @@ pub(crate) fn short_date(at: u64) -> String {
         .ok()
         .and_then(|at| Timestamp::from_millisecond(at).ok());
     let local = port_time_zone().to_datetime(at.unwrap_or_default());
-    local.strftime("%Y-%m-%d %H:%M").to_string()
+    format!("{} {}", format_date(local.date()), local.strftime("%H:%M"))
 }
 
 /// Parses a number with at most `places` decimals into an integer scaled by `10^places`. Rejects commas, because
@@ -66,10 +66,10 @@ pub(crate) fn format_decimal_field(value: u64, places: u32) -> String {
 /// Formats a scaled integer with the separators of the user's language.
 pub(crate) fn localize_decimal(value: u64, places: u32) -> String {
     let (whole, fraction) = split_whole_and_fraction(value, places);
-    let point = match language() {
-        _ if fraction.is_empty() => "",
-        Language::English => ".",
-        Language::German => ",",
+    let point = if fraction.is_empty() {
+        ""
+    } else {
+        language().decimal_mark()
     };
     format!("{}{point}{fraction}", format_number(whole))
 }

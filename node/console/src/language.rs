@@ -1,61 +1,118 @@
 //! Localization: the user's language and the port's time zone. Each language has a directory of Project Fluent files in
 //! `texts`. `say!` and `phrase!` look up a message by key.
 
-use std::sync::{LazyLock, OnceLock};
+mod folders;
+
+use std::path::Path;
+use std::sync::OnceLock;
 
 use axum::extract::{Form, Request};
 use axum::http::header::ACCEPT_LANGUAGE;
 use axum::http::{Extensions, HeaderMap};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Redirect, Response};
-use fluent_bundle::concurrent::FluentBundle;
-use fluent_bundle::{FluentArgs, FluentResource, FluentValue};
+use fluent_bundle::FluentArgs;
+use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use maud::{Markup, html};
 
+use self::folders::Folder;
 use crate::browser::{cookie, is_encrypted, set_cookie_header};
 use crate::form::Fields;
 
 const LANGUAGE_COOKIE: &str = "portcullis-language";
+/// The language of the node's own texts, and of every message that another language lacks.
+const FALLBACK_TAG: &str = "en";
 
-/// A supported UI language.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Language {
-    English,
-    German,
+static FOLDERS: OnceLock<Vec<Folder>> = OnceLock::new();
+
+/// Overlays the built-in languages with the files `TAG/*.ftl` in `directory`, for the whole process.
+///
+/// # Errors
+/// Fails with a message that names the file, the line and the remedy. Also fails if a text has already been rendered.
+pub fn load_languages(directory: &Path) -> Result<(), String> {
+    let folders = folders::load(&folders::read_overlay(directory)?);
+    FOLDERS
+        .set(folders)
+        .map_err(|_| "the languages are already loaded".to_owned())
+}
+
+/// A language that has a folder of catalogues.
+#[derive(Clone, Copy)]
+pub(crate) struct Language(&'static Folder);
+
+impl PartialEq for Language {
+    fn eq(&self, other: &Self) -> bool {
+        self.code() == other.code()
+    }
 }
 
 impl Language {
-    pub(crate) const ALL: [Self; 2] = [Self::English, Self::German];
+    /// Iterates over the languages in the order of their tags.
+    pub(crate) fn all() -> impl Iterator<Item = Self> {
+        FOLDERS.get_or_init(|| folders::load(&[])).iter().map(Self)
+    }
+
+    fn fallback() -> Self {
+        Self::from_code(FALLBACK_TAG).expect("English is built in")
+    }
 
     /// Returns the language tag used in HTTP and HTML.
     pub(crate) fn code(self) -> &'static str {
-        match self {
-            Self::English => "en",
-            Self::German => "de",
-        }
+        &self.0.tag
     }
 
     /// Returns the language's native name.
-    pub(crate) fn name(self) -> &'static str {
-        match self {
-            Self::English => "English",
-            Self::German => "Deutsch",
-        }
+    pub(crate) fn name(self) -> String {
+        self.own_text("language-name").unwrap_or_else(|| self.code().to_owned())
+    }
+
+    /// Returns a message without arguments, if this language itself has it.
+    pub(crate) fn own_text(self, key: &str) -> Option<String> {
+        try_format(self, key, &FluentArgs::new())
+    }
+
+    /// Iterates over the rest of the key and the text of each own message whose key starts with `prefix`.
+    pub(crate) fn texts_with_prefix(self, prefix: String) -> impl Iterator<Item = (&'static str, String)> {
+        let folder: &'static Folder = self.0;
+        let keys = folder.keys.range(prefix.clone()..);
+        keys.map_while(move |key| Some((key, key.strip_prefix(prefix.as_str())?)))
+            .filter_map(move |(key, rest)| Some((rest, self.own_text(key)?)))
+    }
+
+    /// Translates a sentence that was stored in English, if the language has the `.po` file `name` and that matches.
+    pub(crate) fn translate_stored(self, name: &str, sentence: &str) -> Option<String> {
+        self.0.stored_sentences.get(name)?.get(sentence)
     }
 
     pub(crate) fn decimal_mark(self) -> &'static str {
-        match self {
-            Self::English => ".",
-            Self::German => ",",
-        }
+        &self.0.decimal_mark
     }
 
+    pub(crate) fn group_separator(self) -> &'static str {
+        &self.0.group_separator
+    }
+
+    /// Finds the language with this tag, or else the first one that differs only in its region or script.
     pub(crate) fn from_code(code: &str) -> Option<Self> {
-        let primary = code.split('-').next().unwrap_or_default();
-        Self::ALL
-            .into_iter()
-            .find(|language| language.code().eq_ignore_ascii_case(primary))
+        fn primary(tag: &str) -> &str {
+            tag.split('-').next().unwrap_or_default()
+        }
+        let exact = Self::all().find(|language| language.code().eq_ignore_ascii_case(code));
+        exact.or_else(|| Self::all().find(|language| primary(language.code()).eq_ignore_ascii_case(primary(code))))
+    }
+
+    pub(crate) fn from_code_or_fallback(code: &str) -> Self {
+        Self::from_code(code).unwrap_or_else(Self::fallback)
+    }
+
+    /// Runs `action` in this language, outside a request.
+    pub(crate) fn scope<T>(self, action: impl FnOnce() -> T) -> T {
+        let locale = Locale {
+            language: self,
+            zone: OnceLock::new(),
+        };
+        LOCALE.sync_scope(locale, action)
     }
 
     /// Selects the language from the cookie, falling back to the best match in `Accept-Language`.
@@ -74,65 +131,8 @@ impl Language {
             .filter(|(_, weight)| *weight > 0.0)
             .collect();
         accepted.sort_by(|(_, weight), (_, other_weight)| other_weight.total_cmp(weight));
-        accepted.first().map_or(Self::English, |(language, _)| *language)
+        accepted.first().map_or_else(Self::fallback, |(language, _)| *language)
     }
-
-    /// The language's Fluent files, joined.
-    fn fluent_source(self) -> &'static str {
-        macro_rules! files {
-            ($code:literal) => {
-                concat!(
-                    include_str!(concat!("../texts/", $code, "/shift.ftl")),
-                    include_str!(concat!("../texts/", $code, "/air.ftl")),
-                    include_str!(concat!("../texts/", $code, "/help.ftl")),
-                    include_str!(concat!("../texts/", $code, "/case.ftl")),
-                    include_str!(concat!("../texts/", $code, "/desk.ftl")),
-                    include_str!(concat!("../texts/", $code, "/uploads.ftl")),
-                    include_str!(concat!("../texts/", $code, "/jobs.ftl")),
-                    include_str!(concat!("../texts/", $code, "/mail.ftl")),
-                    include_str!(concat!("../texts/", $code, "/pilot.ftl")),
-                    include_str!(concat!("../texts/", $code, "/reports.ftl")),
-                    include_str!(concat!("../texts/", $code, "/people.ftl")),
-                    include_str!(concat!("../texts/", $code, "/today.ftl")),
-                    include_str!(concat!("../texts/", $code, "/gatehouse.ftl")),
-                    include_str!(concat!("../texts/", $code, "/recovery.ftl")),
-                    include_str!(concat!("../texts/", $code, "/viewer.ftl")),
-                )
-            };
-        }
-        match self {
-            Self::English => files!("en"),
-            // The node sends details in English, so only other languages have files for them.
-            Self::German => concat!(
-                files!("de"),
-                include_str!("../texts/de/details.ftl"),
-                include_str!("../texts/de/matches.ftl"),
-                include_str!("../texts/de/report-texts.ftl")
-            ),
-        }
-    }
-
-    fn bundle(self) -> &'static Bundle {
-        static BUNDLES: LazyLock<[Bundle; 2]> = LazyLock::new(|| Language::ALL.map(load_bundle));
-        &BUNDLES[self as usize]
-    }
-}
-
-type Bundle = FluentBundle<FluentResource>;
-
-fn load_bundle(language: Language) -> Bundle {
-    let code = language.code().parse().unwrap_or_default();
-    let mut bundle = FluentBundle::new_concurrent(vec![code]);
-    // Interpolated names need no bidi isolation, and the isolation marks would end up in copied text.
-    bundle.set_use_isolating(false);
-    bundle.set_formatter(Some(|value, _| match value {
-        FluentValue::Number(count) => Some(format_number(count.value as u64)),
-        _ => None,
-    }));
-    // Parse errors are ignored here. A test checks that there are none.
-    let source = FluentResource::try_new(language.fluent_source().to_owned()).unwrap_or_else(|(partial, _)| partial);
-    bundle.add_resource_overriding(source);
-    bundle
 }
 
 /// The locale of the current request.
@@ -159,7 +159,7 @@ pub(crate) async fn with_locale(request: Request, next: Next) -> Response {
 pub(crate) async fn set_language(extensions: Extensions, Form(fields): Form<Vec<(String, String)>>) -> Response {
     const MAX_AGE_ONE_YEAR: &str = "; Max-Age=31536000";
     let fields = Fields(fields);
-    let chosen = Language::from_code(fields.get("language")).unwrap_or(Language::English);
+    let chosen = Language::from_code_or_fallback(fields.get("language"));
     let (name, cookie) = set_cookie_header(LANGUAGE_COOKIE, chosen.code(), is_encrypted(&extensions));
     (
         [(name, cookie + MAX_AGE_ONE_YEAR)],
@@ -178,20 +178,23 @@ pub(crate) fn safe_redirect_path(address: &str) -> &str {
 
 /// Returns the current request's language.
 pub(crate) fn language() -> Language {
-    LOCALE.try_with(|locale| locale.language).unwrap_or(Language::English)
+    let chosen = LOCALE.try_with(|locale| locale.language);
+    chosen.unwrap_or_else(|_| Language::fallback())
+}
+
+/// Returns the `lang` attribute for an untranslated text from the node, if it differs from the page's.
+pub(crate) fn untranslated_tag() -> Option<&'static str> {
+    (language().code() != FALLBACK_TAG).then_some(FALLBACK_TAG)
 }
 
 /// Formats an integer with the thousands separator of the user's language.
 pub(crate) fn format_number(value: u64) -> String {
-    let separator = match language() {
-        Language::English => ',',
-        Language::German => '.',
-    };
+    let separator = language().group_separator();
     let digits = value.to_string();
     let mut text = String::new();
     for (index, digit) in digits.chars().enumerate() {
         if index > 0 && (digits.len() - index).is_multiple_of(3) {
-            text.push(separator);
+            text.push_str(separator);
         }
         text.push(digit);
     }
@@ -278,34 +281,33 @@ pub(crate) fn format_html(key: &str, parts: Vec<(&'static str, Part)>) -> Markup
     }
 }
 
-/// Returns the message for an API code in the user's language, if there is one. The API itself describes codes in
-/// English.
+/// Returns the message for an API code in the user's language or else in English, if there is one. The API itself
+/// describes codes in English.
 pub(crate) fn translate_code(kind: &str, code: &str, subject: &str) -> Option<String> {
     let mut args = FluentArgs::new();
     args.set("about", subject);
-    try_format(language(), &format!("{kind}-{code}"), &args)
+    format_or_fall_back(&format!("{kind}-{code}"), &args)
 }
 
 /// The case-insensitive inverse of [`translate_code`].
 pub(crate) fn code_for_text(kind: &str, text: &str) -> Option<&'static str> {
-    let lines = language().fluent_source().lines();
-    let mut texts = lines.filter_map(|line| line.strip_prefix(kind)?.strip_prefix('-')?.split_once(" = "));
+    let mut texts = language().texts_with_prefix(format!("{kind}-"));
     texts
         .find(|(_, message)| message.to_lowercase() == text.to_lowercase())
         .map(|(code, _)| code)
 }
 
 fn format(key: &str, args: &FluentArgs) -> String {
-    let translated = try_format(language(), key, args);
-    translated
-        .or_else(|| try_format(Language::English, key, args))
-        .unwrap_or_else(|| key.to_owned())
+    format_or_fall_back(key, args).unwrap_or_else(|| key.to_owned())
 }
 
+fn format_or_fall_back(key: &str, args: &FluentArgs) -> Option<String> {
+    try_format(language(), key, args).or_else(|| Some(Language::fallback().0.format_partly(key, args)?.0))
+}
+
+/// Returns `None` if `language` lacks the message, or if its translation uses an unknown placeholder.
 pub(crate) fn try_format(language: Language, key: &str, args: &FluentArgs) -> Option<String> {
-    let bundle = language.bundle();
-    let pattern = bundle.get_message(key)?.value()?;
-    Some(bundle.format_pattern(pattern, Some(args), &mut Vec::new()).into_owned())
+    language.0.format(key, args)
 }
 
 /// Formats the message `$key` in the user's language, with named arguments.
@@ -324,13 +326,18 @@ macro_rules! phrase {
 
 pub(crate) use {phrase, say};
 
+/// Formats a date in digits, such as `2026-01-05` or `05/01/2026`.
+pub(crate) fn format_date(date: Date) -> String {
+    let [year, month, day] = ["%Y", "%m", "%d"].map(|field| date.strftime(field).to_string());
+    say!("date-numeric", year = year, month = month, day = day)
+}
+
 #[cfg(test)]
 pub(crate) fn in_german<T>(action: impl FnOnce() -> T) -> T {
-    let locale = Locale {
-        language: Language::German,
-        zone: OnceLock::from(TimeZone::get("Europe/Berlin").unwrap()),
-    };
-    LOCALE.sync_scope(locale, action)
+    Language::from_code("de").unwrap().scope(|| {
+        set_time_zone("Europe/Berlin");
+        action()
+    })
 }
 
 /// Finds an internal term in `text` for which `docs/glossary.md` has a user-facing word. Ignores Fluent variables and
@@ -351,11 +358,14 @@ mod tests {
     use std::path::PathBuf;
 
     use axum::http::HeaderValue;
+    use fluent_bundle::FluentResource;
 
     use super::*;
 
     /// Key prefixes of the messages that translate API codes.
-    const CODE_PREFIXES: [&str; 13] = [
+    const CODE_PREFIXES: [&str; 15] = [
+        "country-name-",
+        "unchecked-",
         "meaning-",
         "detail-",
         "gas-",
@@ -371,34 +381,37 @@ mod tests {
         "gate-",
     ];
 
+    /// Joins the Fluent files of a built-in language.
+    fn fluent_source(tag: &str) -> String {
+        let files = folders::BUILT_IN.iter();
+        let files = files.filter(|(path, _)| path.starts_with(&format!("{tag}/")) && path.ends_with(".ftl"));
+        String::from_iter(files.flat_map(|&(_, source)| [source, "\n"]))
+    }
+
     /// Maps each message key to the names of its variables.
     fn message_variables(source: &str) -> BTreeMap<String, BTreeSet<String>> {
-        let parsed = FluentResource::try_new(source.to_owned());
-        if let Err((_, errors)) = &parsed {
-            panic!("{errors:?}");
-        }
         let mut variables_by_key: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
-        let mut current_key = String::new();
+        let mut current_key = None;
         for line in source.lines().filter(|line| !line.starts_with('#')) {
-            if let Some((name, _)) = line
-                .split_once(" =")
-                .filter(|_| line.starts_with(|c: char| c.is_ascii_lowercase()))
-            {
-                current_key = name.to_owned();
-                assert!(
-                    variables_by_key.insert(current_key.clone(), BTreeSet::new()).is_none(),
-                    "{current_key} is defined twice"
-                );
+            if let Some(key) = folders::message_key(line) {
+                let earlier = variables_by_key.insert(key.to_owned(), BTreeSet::new());
+                assert!(earlier.is_none(), "{key} is defined twice");
+                current_key = Some(key);
+            } else if line.starts_with('-') {
+                // The variables of a term are its own parameters.
+                current_key = None;
             }
+            let Some(key) = current_key else { continue };
             for part in line.split('$').skip(1) {
-                let name = part
-                    .split(|c: char| !c.is_ascii_alphanumeric() && c != '_')
-                    .next()
-                    .unwrap();
-                variables_by_key.get_mut(&current_key).unwrap().insert(name.to_owned());
+                let name = part.split(|c: char| !c.is_ascii_alphanumeric() && c != '_').next();
+                variables_by_key.get_mut(key).unwrap().insert(name.unwrap().to_owned());
             }
         }
         variables_by_key
+    }
+
+    fn is_code_key(name: &str) -> bool {
+        CODE_PREFIXES.iter().any(|start| name.starts_with(start))
     }
 
     fn files_under(path: PathBuf) -> Vec<PathBuf> {
@@ -409,12 +422,65 @@ mod tests {
     }
 
     #[test]
-    fn all_messages_are_translated_and_used() {
-        let english = message_variables(Language::English.fluent_source());
-        let is_code_key = |name: &str| CODE_PREFIXES.iter().any(|start| name.starts_with(start));
-        let mut german = message_variables(Language::German.fluent_source());
-        german.retain(|name, _| !is_code_key(name) || english.contains_key(name));
-        assert_eq!(german, english);
+    fn every_catalogue_is_valid_and_has_no_unknown_terms() {
+        for (path, source) in folders::BUILT_IN.iter().filter(|(path, _)| path.ends_with(".ftl")) {
+            if let Err((_, errors)) = FluentResource::try_new((*source).to_owned()) {
+                panic!("{path}: {errors:?}");
+            }
+        }
+        for language in Language::all() {
+            for (key, names) in message_variables(&fluent_source(language.code())) {
+                let mut args = FluentArgs::new();
+                for name in names {
+                    args.set(name, 2);
+                }
+                assert!(
+                    try_format(language, &key, &args).is_some(),
+                    "{}: {key}",
+                    language.code()
+                );
+            }
+        }
+    }
+
+    #[test]
+    fn every_language_has_all_messages_with_the_placeholders_of_english() {
+        let english = message_variables(&fluent_source("en"));
+        let actors = PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/../../actors"));
+        let files = ["domain", "reports"].map(|name| files_under(actors.join(name).join("texts/en")));
+        let details = files.concat().into_iter();
+        let details = details.map(|file| std::fs::read_to_string(file).unwrap() + "\n");
+        let details = message_variables(&String::from_iter(details));
+        let mut problems = Vec::new();
+        for tag in Language::all().map(Language::code) {
+            let own = message_variables(&fluent_source(tag));
+            // Other languages use the checks' labels instead of `unchecked-*`.
+            let is_missing = |key: &&String| !own.contains_key(*key) && !key.starts_with("unchecked-");
+            problems.extend(
+                english
+                    .keys()
+                    .filter(is_missing)
+                    .map(|key| format!("{tag}: {key} is missing")),
+            );
+            for (key, names) in &own {
+                let agrees = match (english.get(key), key.strip_prefix("detail-")) {
+                    (Some(expected), _) => names == expected,
+                    (None, Some(id)) => details.get(id) == Some(names),
+                    (None, None) => {
+                        (is_code_key(key) || key == "language-note") && names.iter().all(|name| name == "about")
+                    }
+                };
+                if !agrees {
+                    problems.push(format!("{tag}: {key} is unknown, or has other placeholders in English"));
+                }
+            }
+        }
+        assert!(problems.is_empty(), "{problems:#?}");
+    }
+
+    #[test]
+    fn all_messages_exist_and_are_used() {
+        let english = message_variables(&fluent_source("en"));
         let sources = files_under(concat!(env!("CARGO_MANIFEST_DIR"), "/src").into()).into_iter();
         let read_file = |file| std::fs::read_to_string(file).unwrap();
         let sources: Vec<_> = sources
@@ -447,29 +513,20 @@ mod tests {
         let unused: Vec<_> = english
             .keys()
             .filter(|name| !used.contains_key(*name) && !is_code_key(name))
+            .filter(|name| !["language-name", "number-decimal-mark", "number-group-separator"].contains(&name.as_str()))
             .collect();
         assert!(unused.is_empty(), "{unused:?}");
     }
 
     #[test]
-    fn german_details_use_english_ids_and_arguments() {
-        let files = files_under(concat!(env!("CARGO_MANIFEST_DIR"), "/../../actors/domain/texts/en").into());
-        let english = String::from_iter(files.iter().map(|file| std::fs::read_to_string(file).unwrap()));
-        let english = BTreeMap::from_iter(english.lines().filter_map(|line| line.split_once(" = ")));
-        let german = concat!(
-            include_str!("../texts/de/details.ftl"),
-            include_str!("../texts/de/matches.ftl")
+    fn numbers_and_notes_follow_the_language() {
+        let in_language = |tag: &str| Language::from_code(tag).unwrap().scope(|| format_number(19_000));
+        assert_eq!(
+            ["en", "de", "fr", "es"].map(in_language),
+            ["19,000", "19.000", "19\u{202f}000", "19\u{202f}000"]
         );
-        for (key, names) in message_variables(german) {
-            let sentence = key.strip_prefix("detail-").and_then(|id| english.get(id));
-            let sentence = sentence.unwrap_or_else(|| panic!("{key} has no English sentence"));
-            for name in names {
-                assert!(
-                    sentence.contains(&format!("{{ ${name} }}")),
-                    "{key} has no argument {name}"
-                );
-            }
-        }
+        let has_note = |tag: &str| Language::from_code(tag).unwrap().own_text("language-note").is_some();
+        assert_eq!(["en", "fr", "es"].map(has_note), [false, true, true]);
     }
 
     #[test]
@@ -478,13 +535,14 @@ mod tests {
             let mut headers = HeaderMap::new();
             headers.insert(ACCEPT_LANGUAGE, HeaderValue::from_static(accepts));
             headers.insert("cookie", HeaderValue::from_static(cookie));
-            Language::negotiate(&headers)
+            Language::negotiate(&headers).code()
         };
-        assert_eq!(negotiate("fr-FR, de-AT;q=0.8, en;q=0.7", ""), Language::German);
-        assert_eq!(negotiate("fr, de;q=0", ""), Language::English);
-        assert_eq!(negotiate("en-GB,de;q=0.9", ""), Language::English);
-        assert_eq!(negotiate("de", "portcullis-language=en"), Language::English);
-        assert_eq!(negotiate("fr, ;q=x, *", "portcullis-language=xx"), Language::English);
+        assert_eq!(negotiate("it-IT, de-AT;q=0.8, en;q=0.7", ""), "de");
+        assert_eq!(negotiate("fr-SN, en;q=0.7", ""), "fr");
+        assert_eq!(negotiate("it, de;q=0", ""), "en");
+        assert_eq!(negotiate("en-GB,de;q=0.9", ""), "en");
+        assert_eq!(negotiate("de", "portcullis-language=en"), "en");
+        assert_eq!(negotiate("it, ;q=x, *", "portcullis-language=xx"), "en");
     }
 
     #[test]
@@ -526,11 +584,7 @@ mod tests {
         assert_eq!(internal_term("Rulings by officers"), Some("ruling"));
         assert_eq!(internal_term("above { $decibels } dB."), Some("db "));
         assert_eq!(internal_term("[announced] You would { $ruling } at the frontier"), None);
-        for line in Language::English
-            .fluent_source()
-            .lines()
-            .filter(|line| !line.starts_with('#'))
-        {
+        for line in fluent_source("en").lines().filter(|line| !line.starts_with('#')) {
             let text = line.split_once(" =").map_or(line, |(_, text)| text);
             assert_eq!(internal_term(text), None, "see docs/glossary.md: {line}");
         }
@@ -538,7 +592,7 @@ mod tests {
 
     #[test]
     fn german_terms_for_seal_and_find_are_consistent() {
-        let all = Language::German.fluent_source().to_lowercase();
+        let all = fluent_source("de").to_lowercase();
         for other in ["siegel", "plombe", "mit befund", "ohne befund", "beschaubefund"] {
             assert!(!all.contains(other), "{other}: write Verschluss or Fund");
         }

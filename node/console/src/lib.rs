@@ -121,8 +121,10 @@ use tonic::codegen::http::{Request, Response};
 use tower::util::BoxCloneSyncService;
 
 pub use decision::reason_contradiction;
+pub use detail::translate_detail;
 pub use formatting::size_label;
 pub use gate::resolvable_by;
+pub use language::load_languages;
 pub use report::{CaseRecord, ScreeningReport, standalone_page};
 pub use reports::{csv_field, report_cell_text, report_csv, report_html, report_json};
 

@@ -12,7 +12,7 @@ use crate::browser::{is_encrypted, node_origin};
 use crate::controls::{FormDraft, FormError, READ_AFTER_WRITE, forbidden, form_page, notice, redirect_with_outcome};
 use crate::formatting::time;
 use crate::frame::{Frame, View, format_sentence, load_error_page, request_id_field};
-use crate::language::say;
+use crate::language::{Language, language, say};
 
 pub(crate) const PAGE_PATH: &str = "/alarms/mail";
 const SET_METHOD: &str = "MailService/SetMail";
@@ -84,6 +84,7 @@ fn parse_settings(draft: &FormDraft) -> pb::MailSettings {
         sender_name: text("sender_name"),
         recipients: addresses.map(str::to_owned).collect(),
         console_url: text("console_url"),
+        language: text("language"),
     }
 }
 
@@ -99,6 +100,10 @@ fn to_draft(settings: pb::MailSettings) -> FormDraft {
         ("sender_name", settings.sender_name),
         ("recipients", settings.recipients.join("\n")),
         ("console_url", settings.console_url),
+        (
+            "language",
+            Language::from_code_or_fallback(&settings.language).code().to_owned(),
+        ),
     ];
     FormDraft::new(fields.map(|(name, value)| (name.to_owned(), value)).into())
 }
@@ -123,6 +128,7 @@ async fn show(api: ApiClient, frame: &Frame, origin: Option<String>, error: Opti
     let settings = state.settings.unwrap_or_else(|| pb::MailSettings {
         port: 587,
         console_url: origin.unwrap_or_default(),
+        language: language().code().to_owned(),
         ..Default::default()
     });
     let outcome = match frame.query_param("done") {
@@ -169,10 +175,12 @@ async fn show(api: ApiClient, frame: &Frame, origin: Option<String>, error: Opti
 
 fn settings_form(frame: &Frame, draft: &FormDraft) -> Markup {
     let encryptions = [("starttls", say!("mail-starttls")), ("tls", say!("mail-tls"))];
+    let languages = Vec::from_iter(Language::all().map(|language| (language.code(), language.name())));
     html! {
         form.stacked method="post" action=(PAGE_PATH) {
             (draft.error_and_request_id())
             (draft.text_area("recipients", &say!("mail-recipients"), TEXT_AREA_MAX, true))
+            (draft.select("language", &say!("mail-language"), &languages))
             div.halves {
                 (draft.text_input("sender", &say!("mail-sender"), TEXT_MAX, true))
                 (draft.text_input("sender_name", &say!("mail-sender-name"), TEXT_MAX, false))

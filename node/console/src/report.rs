@@ -7,7 +7,7 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::reading_body::Content;
 
 use crate::formatting::{container_number, modality_label};
-use crate::language::say;
+use crate::language::{language, say};
 use crate::readings::XrayPicture;
 use crate::{charts, declaration, evidence, history, score_breakdown, verdict, viewer, visit};
 
@@ -108,7 +108,7 @@ impl CaseRecord<'_> {
 pub fn standalone_page(title: &str, body: &Markup) -> String {
     let page = html! {
         (DOCTYPE)
-        html lang="en" {
+        html lang=(language().code()) {
             head {
                 meta charset="utf-8";
                 meta name="viewport" content="width=device-width";

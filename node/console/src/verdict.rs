@@ -12,7 +12,7 @@ use crate::formatting::{
     lowercase_mid_sentence, source_display_name, stage_description, summarize_finds,
 };
 use crate::inspection::is_blocked_only_by_freeze;
-use crate::language::{Language, language, say, translate_code};
+use crate::language::{language, say, translate_code, untranslated_tag};
 
 /// Renders the status followed by the reason.
 pub(crate) fn headline_sentence(case: &pb::Inspection) -> Markup {
@@ -71,10 +71,9 @@ pub(crate) fn reason(case: &pb::Inspection) -> String {
     if headline.not_checked.is_empty() {
         return reason;
     }
-    let names = Vec::from_iter(headline.not_checked.iter().map(|name| match language() {
-        Language::English if name == "nqr" => "NQR".to_owned(),
-        Language::English => name.replace('_', " "),
-        _ => crate::checks::check_label(name),
+    let names = Vec::from_iter(headline.not_checked.iter().map(|name| {
+        let own_wording = language().own_text(&format!("unchecked-{name}"));
+        own_wording.unwrap_or_else(|| crate::checks::check_label(name).replace('_', " "))
     }));
     let not_checked = say!("why-not-checked", checks = names.join(", "));
     format!("{reason} {not_checked}").trim_start().to_owned()
@@ -350,7 +349,7 @@ pub(crate) fn next_step(case: &pb::Inspection) -> Option<String> {
 /// Renders a finding's meaning and detail. Detectors and document parsers write the detail in English.
 pub(crate) fn finding(finding: &pb::Finding) -> Markup {
     let meaning = translate_code("finding", &finding.code, "");
-    let english_lang_tag = (language() != Language::English).then_some("en");
+    let english_lang_tag = untranslated_tag();
     let translated = crate::detail::translate_finding(finding);
     let show_field = matches!(finding.code.as_str(), "NQR_LINE_FOUND" | "ALGORITHM_SCORED");
     html! {

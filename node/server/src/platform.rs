@@ -82,7 +82,12 @@ pub struct Platform {
     pub open_archive: OpenArchive,
     /// Builds the web console.
     pub pages: ConsoleFactory,
+    /// Translates the texts of e-mail.
+    pub translate: Translator,
 }
+
+/// Renders a detail in the language with the given tag. Returns `None` if there is no translation.
+pub type Translator = fn(&str, &portcullis_proto::v1::Detail) -> Option<String>;
 
 /// Builds the web console's routes on top of this node's services. The console only uses the public API, with the
 /// viewer's identity.
@@ -113,6 +118,7 @@ impl Platform {
             faults,
             open_archive: Arc::new(archive::open),
             pages: no_console(),
+            translate: |_, _| None,
         }
     }
 }

@@ -162,11 +162,13 @@ async fn an_administrator_sets_up_mail_and_learns_the_cause_of_each_mistake() {
         ("user", ""),
         ("password", ""),
         ("sender_name", "Süd"),
+        ("language", "de"),
     ];
     page.save(&exim, &implicit, "Saved.").await;
     page.submit("test", &[], TEST_PASSED).await;
     let message = exim.wait_for_message("with esmtps ").await;
     assert!(message.contains("From: =?utf-8?b?U8O8ZA==?= <office@"), "{message}");
+    assert!(message.contains("Subject: Portcullis: Testnachricht"), "{message}");
 
     assert!(!page.submit("off", &[], "E-mail is off").await.contains("duty@"));
     page.submit("test", &[], "save the settings first").await;

@@ -11,9 +11,12 @@ use std::time::Duration;
 use portcullis_domain::detail::{Detail, Value};
 use portcullis_domain::id::{LaneId, NodeId};
 use portcullis_domain::outcome::{Refusal, RefusalReason};
+use prost::Message as _;
+use tonic::metadata::MetadataValue;
 use tonic::{Code, Status};
 use tonic_types::{ErrorDetails, StatusExt as _};
 
+use crate::detail::encode_detail;
 use crate::invalid::InvalidField;
 use crate::token::TokenError;
 use crate::watch::InvalidQuery;
@@ -167,7 +170,15 @@ pub fn refused(refusal: &Refusal) -> Status {
             Code::ResourceExhausted
         }
     };
-    Status::with_error_details(code, message(reason.as_str(), field, detail), details)
+    let mut status = Status::with_error_details(code, message(reason.as_str(), field, detail), details);
+    let encoded = refusal.facts.as_ref().map(|facts| encode_detail(facts).encode_to_vec());
+    if let Some(encoded) = encoded.filter(|encoded| encoded.len() <= ARGUMENTS_BYTES_MAX) {
+        let value = MetadataValue::from_bytes(&encoded);
+        status
+            .metadata_mut()
+            .insert_bin(portcullis_proto::REFUSAL_DETAIL_KEY, value);
+    }
+    status
 }
 
 /// Returns the id and the top-level arguments. An argument that does not fit is omitted, because a part would mislead.

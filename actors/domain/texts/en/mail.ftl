@@ -2,6 +2,7 @@
 mail-subject = Portcullis: urgent alarms ({ $count })
 mail-intro = Urgent alarms since the last message:
 mail-line = { $kind }: { $count }, latest at { $time }
+mail-time = { $year }-{ $month }-{ $day } { $time }
 mail-link = Open the console for the details:
 mail-test-subject = Portcullis: test message
 mail-test-body = This is a test. Urgent alarms will be sent to this address.

@@ -1,29 +1,19 @@
 //! Reads the English sentences of findings, alarms and watch-list matches without facts, such as those from before
 //! cluster version 7.
 
-use std::sync::LazyLock;
+use crate::language::language;
 
-use crate::catalogue::Catalogue;
-use crate::language::{Language, language};
-
-/// Translates the detail of a finding or alarm, if the user's language is German and the catalogue has a match.
+/// Translates the detail of a finding or alarm, if the language's `details.po` has a match.
 pub(super) fn translate_detail(text: &str) -> Option<String> {
-    static GERMAN: LazyLock<Catalogue> =
-        LazyLock::new(|| Catalogue::from_po(include_str!("../../texts/de/details.po")));
-    (language() == Language::German && text.contains(char::is_lowercase)).then(|| GERMAN.get(text))?
+    text.contains(char::is_lowercase)
+        .then(|| language().translate_stored("details.po", text))?
 }
 
-/// Translates the explanation of why a name matched a watch list, if the user's language is German and the catalogue
-/// has every part of it.
+/// Translates the explanation of why a name matched a watch list, if the language's `matches.po` has every part of it.
 pub(super) fn translate_match_reason(text: &str) -> Option<String> {
-    static GERMAN: LazyLock<Catalogue> =
-        LazyLock::new(|| Catalogue::from_po(include_str!("../../texts/de/matches.po")));
-    if language() != Language::German {
-        return None;
-    }
     let parts = text.split("; ").map(|part| {
         let (words, score_penalty) = part.split_at(part.rfind(" (-").unwrap_or(part.len()));
-        Some(GERMAN.get(words)? + score_penalty)
+        Some(language().translate_stored("matches.po", words)? + score_penalty)
     });
     Some(parts.collect::<Option<Vec<_>>>()?.join("; "))
 }

@@ -3,7 +3,7 @@
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::report_cell::Content;
 
-use crate::language::{Language, language, say};
+use crate::language::{language, say};
 
 /// Formats a cell as one line, with its interval and counts: `12.5 % (4.2 to 26.8 %; 5 of 40)`.
 pub fn report_cell_text(cell: &pb::ReportCell) -> String {
@@ -96,16 +96,13 @@ fn rounded(value: f64, places: usize) -> String {
 
 /// Applies the decimal and thousands separators of the user's language.
 fn localize_number(number: &str) -> String {
-    let (point, thousands) = match language() {
-        Language::English => (".", ','),
-        Language::German => (",", '.'),
-    };
+    let (point, thousands) = (language().decimal_mark(), language().group_separator());
     let start = usize::from(number.starts_with('-'));
     let mut end = number.find('.').unwrap_or(number.len());
     let mut text = number.replace('.', point);
     while end > start + 3 {
         end -= 3;
-        text.insert(end, thousands);
+        text.insert_str(end, thousands);
     }
     text
 }

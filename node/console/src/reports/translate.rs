@@ -1,9 +1,9 @@
-//! Translates the texts of a report from their typed form, with the catalogue `texts/de/report-texts.ftl`.
+//! Translates the texts of a report from their typed form, with each language's `report-texts.ftl`.
 
 use maud::{Markup, Render, html};
 use portcullis_proto::v1 as pb;
 
-use crate::language::{Language, language};
+use crate::language::untranslated_tag;
 
 /// Report text that is ready for display.
 pub(super) struct LocalizedText {
@@ -23,7 +23,7 @@ pub(super) fn localize<'a>(text: &str, facts: impl Into<Option<&'a pb::Detail>>)
     let facts: Option<&pb::Detail> = facts.into();
     let translated = facts.and_then(crate::detail::translate);
     LocalizedText {
-        untranslated: facts.is_some() && translated.is_none() && language() != Language::English,
+        untranslated: facts.is_some() && translated.is_none() && untranslated_tag().is_some(),
         plain: translated.unwrap_or_else(|| text.to_owned()),
     }
 }

@@ -96,7 +96,7 @@ fn describe_comparison(left: &str, relation: &str, right: &str, item: &str) -> O
             .filter(|character| ['"', '\''].contains(character))?;
         let text = text[1..].strip_suffix(quote).filter(|text| !text.contains(quote))?;
         let country = countries::name(text).filter(|_| is_country);
-        Some(country.map_or_else(|| say!("condition-text", text = text), str::to_owned))
+        Some(country.unwrap_or_else(|| say!("condition-text", text = text)))
     };
     let list = right
         .strip_prefix('[')

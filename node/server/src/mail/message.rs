@@ -8,33 +8,61 @@ use portcullis_domain::detail;
 use portcullis_domain::detail::Detail;
 use portcullis_domain::mail::AlarmCount;
 use portcullis_proto::v1 as pb;
+use portcullis_wire::detail::encode_detail;
 
+use crate::platform::Translator;
+
+/// A message's texts. They are rendered when the settings, which name the language, have been loaded.
 pub(super) struct Content {
-    subject: String,
-    body: String,
+    subject: Detail,
+    intro: Detail,
+    items: Vec<Detail>,
+    translate: Translator,
 }
 
 impl Content {
-    pub(super) fn test() -> Self {
+    pub(super) fn test(translate: Translator) -> Self {
         Self {
-            subject: detail!("mail-test-subject").to_string(),
-            body: detail!("mail-test-body").to_string(),
+            subject: detail!("mail-test-subject"),
+            intro: detail!("mail-test-body"),
+            items: Vec::new(),
+            translate,
         }
     }
 
-    pub(super) fn alarms(pending: &[(&str, AlarmCount)], zone: &TimeZone) -> Self {
-        let mut body = format!("{}\n", detail!("mail-intro"));
+    pub(super) fn alarms(pending: &[(&str, AlarmCount)], zone: &TimeZone, translate: Translator) -> Self {
+        let mut items = Vec::new();
         for (kind, alarms) in pending {
             let latest = jiff::Timestamp::from_millisecond(alarms.latest.0 as i64).unwrap_or_default();
-            let time = jiff::ZonedDateTime::new(latest, zone.clone())
-                .strftime("%F %R %Z")
-                .to_string();
-            let line = detail!("mail-line", kind = kind_label(kind), count = alarms.count, time);
-            body += &format!("\n- {line}");
+            let latest = jiff::ZonedDateTime::new(latest, zone.clone());
+            let [year, month, day, time] = ["%Y", "%m", "%d", "%R %Z"].map(|field| latest.strftime(field).to_string());
+            let time = detail!("mail-time", year, month, day, time);
+            items.push(detail!(
+                "mail-line",
+                kind = kind_label(kind),
+                count = alarms.count,
+                time
+            ));
         }
         let count: u64 = pending.iter().map(|(_, alarms)| alarms.count).sum();
-        let subject = detail!("mail-subject", count).to_string();
-        Self { subject, body }
+        Self {
+            subject: detail!("mail-subject", count),
+            intro: detail!("mail-intro"),
+            items,
+            translate,
+        }
+    }
+
+    /// Returns the subject and the body.
+    fn render(&self, settings: &pb::MailSettings) -> (String, String) {
+        let text = |detail: &Detail| {
+            (self.translate)(&settings.language, &encode_detail(detail)).unwrap_or_else(|| detail.to_string())
+        };
+        let items = String::from_iter(self.items.iter().map(|item| format!("- {}\n", text(item))));
+        let link = format!("{}\n{}/alarms\n", text(&detail!("mail-link")), settings.console_url);
+        let mut paragraphs = vec![text(&self.intro) + "\n", items, link];
+        paragraphs.retain(|paragraph| !paragraph.is_empty());
+        (text(&self.subject), paragraphs.join("\n"))
     }
 
     /// Builds the message for the recipient at `index`. Returns `None` if the settings do not give valid headers.
@@ -43,16 +71,16 @@ impl Content {
         let name = Some(settings.sender_name.clone()).filter(|name| !name.is_empty());
         // Suppresses out-of-office replies (RFC 3834).
         let auto_submitted = HeaderName::new_from_ascii_str("Auto-Submitted");
-        let link = format!("{}\n{}/alarms", detail!("mail-link"), settings.console_url);
+        let (subject, body) = self.render(settings);
         Message::builder()
             .message_id(Some(format!("<{:032x}@{}>", rand::random::<u128>(), sender.domain())))
             .from(Mailbox::new(name, sender))
             .to(Mailbox::new(None, settings.recipients.get(index)?.parse().ok()?))
-            .subject(self.subject.as_str())
+            .subject(subject)
             .header(lettre::message::header::MIME_VERSION_1_0)
             .header(ContentType::TEXT_PLAIN)
             .raw_header(HeaderValue::new(auto_submitted, "auto-generated".to_owned()))
-            .body(format!("{}\n\n{link}\n", self.body))
+            .body(body)
             .ok()
     }
 }
@@ -69,5 +97,29 @@ fn kind_label(kind: &str) -> Detail {
         "split" => detail!("mail-kind-split"),
         "undelivered" => detail!("mail-kind-undelivered"),
         other => Detail::verbatim(other),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn texts_are_in_the_language_of_the_settings_or_else_in_english() {
+        let content =
+            Content::test(|tag, text| (tag == "fr" && text.id == "mail-test-subject").then(|| "Essai".to_owned()));
+        let render = |language: &str| {
+            content.render(&pb::MailSettings {
+                language: language.to_owned(),
+                ..Default::default()
+            })
+        };
+        let ((french_subject, french_body), (subject, body)) = (render("fr"), render(""));
+        assert_eq!([french_subject, subject], ["Essai", "Portcullis: test message"]);
+        assert_eq!(french_body, body);
+        assert!(
+            body.ends_with("address.\n\nOpen the console for the details:\n/alarms\n"),
+            "{body}"
+        );
     }
 }

@@ -25,6 +25,7 @@ use self::schedule::Schedule;
 pub(crate) use self::settings::{load_settings, validate_settings};
 use crate::actor_ports::command_without_timestamp;
 use crate::personal::PersonalData;
+use crate::platform::Translator;
 use crate::tasks::{Tasks, supervise, while_leader};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -34,6 +35,7 @@ pub(crate) fn start(
     consensus: &Consensus,
     personal: &PersonalData,
     time_zone: &str,
+    translate: Translator,
     tasks: &Tasks,
     stop: &CancellationToken,
 ) {
@@ -42,14 +44,14 @@ pub(crate) fn start(
     supervise!(tasks, "mail", stop, [consensus, personal, zone], async move {
         let (consensus, personal, zone) = (&consensus, &personal, &zone);
         let work = |term_ended: CancellationToken| async move {
-            let term = Box::pin(run_term(consensus, personal, zone));
+            let term = Box::pin(run_term(consensus, personal, zone, translate));
             term_ended.run_until_cancelled(term).await;
         };
         while_leader(consensus.node(), consensus.leadership(), &stop, work).await;
     });
 }
 
-async fn run_term(consensus: &Consensus, personal: &PersonalData, zone: &TimeZone) {
+async fn run_term(consensus: &Consensus, personal: &PersonalData, zone: &TimeZone, translate: Translator) {
     // Schedules are keyed by the recipient's position, and start afresh with new settings.
     let (mut settings, mut schedules) = (None, BTreeMap::<usize, Schedule>::new());
     loop {
@@ -74,7 +76,7 @@ async fn run_term(consensus: &Consensus, personal: &PersonalData, zone: &TimeZon
         for (index, recipient) in outbox.recipients.iter().enumerate() {
             let pending = outbox.pending(recipient);
             if schedules.entry(index).or_default().poll(&pending, Instant::now()) {
-                due.push((index, Content::alarms(&pending, zone)));
+                due.push((index, Content::alarms(&pending, zone, translate)));
             }
         }
         // The lease read stops a deposed leader, whose settings may be outdated.
@@ -143,13 +145,18 @@ async fn send(
 }
 
 /// Sends a test message to every recipient, and returns the causes of any failures.
-pub(crate) async fn send_test(personal: &PersonalData, outbox: Option<&Outbox>, deadline: Instant) -> Vec<Detail> {
+pub(crate) async fn send_test(
+    personal: &PersonalData,
+    outbox: Option<&Outbox>,
+    translate: Translator,
+    deadline: Instant,
+) -> Vec<Detail> {
     let outbox = match outbox {
         None => return vec![detail!("mail-off")],
         Some(outbox) if outbox.suspended => return vec![detail!("mail-suspended")],
         Some(outbox) => outbox,
     };
-    let messages = Vec::from_iter((0..outbox.recipients.len()).map(|index| (index, Content::test())));
+    let messages = Vec::from_iter((0..outbox.recipients.len()).map(|index| (index, Content::test(translate))));
     let results = send(personal, outbox, &messages, Some(deadline)).await;
     let mut causes = Vec::from_iter(results.into_iter().filter_map(|(_, result)| result.err()));
     causes.dedup();

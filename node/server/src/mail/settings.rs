@@ -42,6 +42,7 @@ pub(crate) fn validate_settings(
         ("password", "password", &new.password),
         ("sender_name", "sender's name", &new.sender_name),
         ("console_url", "console's address", &new.console_url),
+        ("language", "language", &new.language),
     ] {
         let reason = format!("the {label} must be one line of at most {TEXT_MAX_BYTES} bytes");
         require(
@@ -106,7 +107,11 @@ pub(crate) fn validate_settings(
     let reason = format!("enter 1 to {RECIPIENTS_MAX} recipients; for more, use a mailing list");
     require((1..=RECIPIENTS_MAX).contains(&seen.len()), "recipients", &reason)?;
     let reason = "the sender's name cannot be used in a message; remove its special characters";
-    require(Content::test().to_message(&new, 0).is_some(), "sender_name", reason)?;
+    require(
+        Content::test(|_, _| None).to_message(&new, 0).is_some(),
+        "sender_name",
+        reason,
+    )?;
     Ok(new)
 }
 

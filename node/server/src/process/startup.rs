@@ -326,6 +326,7 @@ impl Startup {
             identity: self.identity.clone(),
             disk: Arc::clone(&platform.disk),
             faults: platform.faults.clone(),
+            translate: platform.translate,
             stop: self.streams.clone(),
         }))
     }

@@ -89,7 +89,8 @@ impl MailService for GrpcServices {
         // Leaves time to report a silent server before the call itself times out.
         let deadline = tokio::time::Instant::now() + rpc.timeout.mul_f64(0.9);
         let view = self.core.read_ledger(QUORUM, &rpc).await?.view;
-        let causes = send_test(&self.core.personal, view.ledger.mail_outbox(), deadline).await;
+        let outbox = view.ledger.mail_outbox();
+        let causes = send_test(&self.core.personal, outbox, self.core.translate, deadline).await;
         let problems = causes.iter().map(encode_problem).collect();
         Ok(Response::new(pb::TestMailResponse { problems }))
     }

@@ -137,6 +137,8 @@ pub struct ServiceDependencies {
     pub boot: BootId,
     /// The node's configuration.
     pub config: NodeConfig,
+    /// Translates the texts of e-mail.
+    pub translate: crate::platform::Translator,
     /// The handle to Raft and the replicated ledger.
     pub consensus: Consensus,
     /// Tracks the liveness and health of the nodes.
@@ -203,7 +205,7 @@ impl GrpcServices {
         // Collectors are the hauliers, drivers and vehicles that pick up containers.
         personal.screen_collectors_with(Box::new(move |ledger, names| lists.screen_names(ledger, names)));
         let (time_zone, tasks) = (&deps.config.time_zone, deps.heartbeats.tasks());
-        crate::mail::start(&deps.consensus, &personal, time_zone, tasks, &deps.stop);
+        crate::mail::start(&deps.consensus, &personal, time_zone, deps.translate, tasks, &deps.stop);
         let feed = InstructionFeed::start(&deps.consensus, &deps.port_time, deps.heartbeats.tasks(), &deps.stop);
         let webhooks = crate::webhooks::Webhooks::start(
             deps.cluster,
@@ -223,6 +225,7 @@ impl GrpcServices {
             access: deps.access,
             port_time: deps.port_time,
             personal,
+            translate: deps.translate,
             trace_export: OnceLock::new(),
             stop: deps.stop,
         });

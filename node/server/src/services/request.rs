@@ -42,6 +42,7 @@ pub(super) struct Core {
     pub(super) access: Access,
     pub(super) port_time: PortTime,
     pub(super) personal: PersonalData,
+    pub(super) translate: crate::platform::Translator,
     /// The trace sampler and the collector that spans are exported to.
     pub(super) trace_export: OnceLock<(InspectionTracer, Collector)>,
     /// Cancelled on shutdown, which ends every stream.
