@@ -102,7 +102,7 @@ fn every_detail_has_a_sentence_and_supplies_its_arguments() {
         .filter(|id| !legacy.contains_key(*id))
         .filter(|id| !used.contains(id));
     // Reports look up keywords at run time.
-    let unused = unused.filter(|id| !id.starts_with("report-keyword-"));
+    let unused = unused.filter(|id| !id.starts_with("report-keyword-") && !id.starts_with("commission-word-"));
     problems.extend(unused.map(|id| format!("{id} is never used")));
     assert!(problems.is_empty(), "{problems:#?}");
 }

@@ -13,6 +13,7 @@
 //! | `login` | logging in and out |
 //! | `account`, `people` | the user's local account; account administration |
 //! | `language` | localization; the messages are in `texts/` |
+//! | `training_report` | translates the worker's report for each reader |
 //! | `today`, `lanes`, `queue`, `case`, `cluster`, `policies`, `log`, `alarms` | one view each |
 //! | `examinations`, `targeting`, `search`, `rollout`, `reports`, `vessels`, `bills`, `recovery` | one area each, with its own routes |
 //! | `uploads`, `multipart` | uploading lists, scans, gate-outs and watch lists; forms with files |
@@ -104,6 +105,7 @@ mod selection;
 mod station;
 mod targeting;
 mod today;
+mod training_report;
 mod uploads;
 mod verdict;
 mod vessels;
@@ -127,6 +129,7 @@ pub use gate::resolvable_by;
 pub use language::load_languages;
 pub use report::{CaseRecord, ScreeningReport, standalone_page};
 pub use reports::{csv_field, report_cell_text, report_csv, report_html, report_json};
+pub use training_report::translatable_text;
 
 #[doc(hidden)]
 pub use compat::*;

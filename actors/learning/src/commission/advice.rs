@@ -2,13 +2,15 @@
 
 use portcullis_detectors::radiography::SizeType;
 use portcullis_detectors::{LearnedModels, algorithm};
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::policy::Policy;
 
 use super::metrics::inconclusive_reason;
-use super::report::{IntervalForecast, Report};
+use super::report::{IntervalForecast, Report, percent_value};
 use super::survey::DatasetMember;
-use super::{Options, SCANS_MIN, SHIPMENTS_MIN, TRAINING_MAX, percent};
+use super::{Options, SCANS_MIN, SHIPMENTS_MIN, TRAINING_MAX};
 use crate::Estimate;
 
 /// Number of scans with real contraband ("finds") needed for a useful bound on the miss rate.
@@ -17,8 +19,8 @@ const RECOMMENDED_FINDS: usize = 30;
 const RECOMMENDED_PASSES: usize = 400;
 
 pub(super) fn add_to_report(report: &mut Report, policy: &Policy, members: &[DatasetMember<'_>], options: &Options) {
-    report.limits = caveats(report, policy, members, options);
-    report.more_data.advice = advice(report, members);
+    report.facts.limits = caveats(report, policy, members, options);
+    report.facts.advice = advice(report, members);
     let sample_size = report.hold_rate.of;
     let larger_sizes = [100, 300, 1_000, 10_000]
         .into_iter()
@@ -32,13 +34,10 @@ pub(super) fn add_to_report(report: &mut Report, policy: &Policy, members: &[Dat
 }
 
 /// Returns reasons why the comparison with the base policy may be unfair.
-pub(super) fn baseline_caveats(base: &Policy, models: &LearnedModels, options: &Options) -> Vec<String> {
+pub(super) fn baseline_caveats(base: &Policy, models: &LearnedModels, options: &Options) -> Vec<Detail> {
     let mut caveats = Vec::new();
     if base.image_model.is_some() && models.simulated_image_model().is_none() {
-        caveats.push(format!(
-            "If the image model of {} trained on some of these scans, its rates here are too good.",
-            base.name
-        ));
+        caveats.push(detail!("commission-limit-base-trained", policy = base.name));
     }
     for base_algorithm in algorithm::configured_in(base).map(|entry| entry.model) {
         if options
@@ -46,36 +45,37 @@ pub(super) fn baseline_caveats(base: &Policy, models: &LearnedModels, options: &
             .as_ref()
             .is_some_and(|new| new.name == base_algorithm.name && new.version != base_algorithm.version)
         {
-            caveats.push(format!(
-                "The rates of {} leave out {base_algorithm}, which this run replaces.",
-                base.name
+            caveats.push(detail!(
+                "commission-limit-base-algorithm",
+                policy = base.name,
+                algorithm = base_algorithm
             ));
         }
     }
     caveats
 }
 
-fn caveats(report: &Report, policy: &Policy, members: &[DatasetMember<'_>], options: &Options) -> Vec<String> {
+fn caveats(report: &Report, policy: &Policy, members: &[DatasetMember<'_>], options: &Options) -> Vec<Detail> {
     let (data, mut caveats) = (&report.data, Vec::new());
     if report.image_model.is_none() {
-        let compliant_scans = data.honest_scans;
-        caveats.push(format!(
-            "No image model was trained: that needs {SCANS_MIN} compliant scans of {SHIPMENTS_MIN} shipments, and the data has {} of {}. \
-             The policy keeps the image model and thresholds of its base, so the hold rate is measured, not set to {}.",
-            compliant_scans,
-            data.shipments,
-            percent(options.hold_rate)
+        caveats.push(detail!(
+            "commission-limit-no-model",
+            scans_min = SCANS_MIN,
+            shipments_min = SHIPMENTS_MIN,
+            scans = data.honest_scans,
+            shipments = data.shipments,
+            requested = percent_value(options.hold_rate)
         ));
     }
     let inconclusive = report
         .hold_reasons
         .iter()
-        .find(|cause| cause.reason == inconclusive_reason(Modality::Radiography));
+        .find(|cause| cause.facts == inconclusive_reason(Modality::Radiography));
     if let Some(inconclusive) = inconclusive.filter(|_| report.image_model.is_some()) {
-        caveats.push(format!(
-            "{} of the {} holds are loads that the X-ray beam did not penetrate, or cut-off scans. They leave less of the \
-             hold rate for detection. Scores keep half of it, even if the rate is then exceeded; see --release-unseen and --hold-rate.",
-            inconclusive.count, report.hold_rate.count
+        caveats.push(detail!(
+            "commission-limit-unseen",
+            count = inconclusive.count,
+            holds = report.hold_rate.count
         ));
     }
     let has_source = |member: &DatasetMember<'_>, modality: Modality| match policy.sensor_for(modality) {
@@ -89,12 +89,9 @@ fn caveats(report: &Report, policy: &Policy, members: &[DatasetMember<'_>], opti
     };
     let unmeasured = policy.modalities().filter(affects_scores);
     let unmeasured = unmeasured.filter(|item| !members.iter().any(|member| has_source(member, *item)));
-    let unmeasured: Vec<String> = unmeasured.map(|item| item.to_string()).collect();
+    let unmeasured = Vec::from_iter(unmeasured.map(|item| item.to_string()));
     if !unmeasured.is_empty() {
-        caveats.push(format!(
-            "The data has nothing from these sources: {}. On a lane that has them they change the hold rate; measure it with policy shadow.",
-            unmeasured.join(", ")
-        ));
+        caveats.push(detail!("commission-limit-sources", sources = unmeasured.join(", ")));
     }
     let scans = || members.iter().filter(|item| item.has_scan);
     let is_container_or_scan_key = |key: &String| key.starts_with("container ") || key.starts_with("scan ");
@@ -103,77 +100,68 @@ fn caveats(report: &Report, policy: &Policy, members: &[DatasetMember<'_>], opti
         .filter(|item| item.shipment_keys.iter().all(is_container_or_scan_key))
         .count();
     if report.image_model.is_some() && ungrouped > 0 {
-        caveats.push(format!(
-            "{ungrouped} laden scans name no bill or shipment. If some belong together, the intervals are too narrow, and new \
-             shipments may be held more often. Add a bill of lading column to lists, or a shipment column to labels.csv."
-        ));
+        caveats.push(detail!("commission-limit-ungrouped", count = ungrouped));
     }
     let is_reefer = |item: &&DatasetMember<'_>| SizeType(&item.container.manifest.size_type).is_reefer() == Some(true);
-    match (report.image_model.as_ref().map(|model| model.reefer_units), scans().filter(is_reefer).count()) {
+    match (
+        report.image_model.as_ref().map(|model| model.reefer_units),
+        scans().filter(is_reefer).count(),
+    ) {
         (None, _) | (Some(0), 0) => {}
-        (Some(0), _) => caveats.push("Reefer units are not compared with compliant ones: that needs reefers of 8 shipments.".to_owned()),
-        (Some(units), _) => caveats.push(format!(
-            "Reefer units are compared with {units} compliant ones. Their holds are counted, but no threat was projected into them."
-        )),
+        (Some(0), _) => caveats.push(detail!("commission-limit-no-reefers")),
+        (Some(units), _) => caveats.push(detail!("commission-limit-reefers", units)),
     }
     let has_empties = scans().any(|item| item.container.manifest.empty);
-    match report.image_model.as_ref().filter(|_| has_empties).map(|model| (model.floors, model.end_walls)) {
+    match report
+        .image_model
+        .as_ref()
+        .filter(|_| has_empties)
+        .map(|model| (model.floors, model.end_walls))
+    {
         None => {}
-        Some((0, 0)) => caveats.push(
-            "Floors and end walls are not compared with compliant ones: that needs empty containers of 8 shipments.".to_owned(),
-        ),
-        Some((floors, walls)) => caveats.push(format!(
-            "Empty containers are compared with {floors} compliant floors and {walls} end walls. Their holds are counted, but no \
-             threat was projected into those parts."
-        )),
+        Some((0, 0)) => caveats.push(detail!("commission-limit-no-empties")),
+        Some((floors, walls)) => caveats.push(detail!("commission-limit-empties", floors, walls)),
     }
     let no_pass = scans().filter(|item| !item.has_pass).count();
     if report.image_model.is_some() && data.honest_passes > 0 && no_pass > 0 {
-        caveats.push(format!(
-            "{no_pass} scans have no portal pass of the same name, so the portal's holds come on top of their hold rate."
-        ));
+        caveats.push(detail!("commission-limit-no-pass", count = no_pass));
     }
     let scans_without_mass =
         scans().filter(|item| !item.container.manifest.empty && item.container.manifest.declared_mass_g().is_none());
     match scans_without_mass.count() {
         0 => {}
-        count => caveats.push(format!(
-            "{count} scans have no declared mass. On a lane the mass in the image is compared with it, which can add holds."
-        )),
+        count => caveats.push(detail!("commission-limit-no-mass", count)),
     }
     if data.read_as_suspicious + data.read_as_unreadable > 0 {
-        caveats.push(format!(
-            "Analysts read {} scans as suspicious and {} as unreadable. These count neither as compliant nor as finds, so their holds \
-             come on top of the hold rate.", data.read_as_suspicious, data.read_as_unreadable));
+        caveats.push(detail!(
+            "commission-limit-read",
+            suspicious = data.read_as_suspicious,
+            unreadable = data.read_as_unreadable
+        ));
     }
     if report.detection.is_some() {
-        caveats.push("Projected threats are synthetic shapes. Real concealment can be harder to find.".to_owned());
+        caveats.push(detail!("commission-limit-synthetic"));
     }
     if report.algorithm.is_some() {
-        let caveat = "The algorithm's weights were calibrated on these scans, with other shapes, so the policy's hold rate \
-                     and detection are partly in-sample. If it also trained on them, it must score them out of fold, as \
-                     portcullis-network does, or the policy will hold more than this report says.";
-        caveats.push(caveat.to_owned());
+        caveats.push(detail!("commission-limit-algorithm"));
     }
     if report.portal.is_some() {
-        caveats.push(
-            "Injected sources use the interpreter's own spectra, so results for spectrometers are optimistic."
-                .to_owned(),
-        );
+        caveats.push(detail!("commission-limit-spectra"));
     }
     if options.quick {
-        caveats.push("This was a quick run, with fewer training examples and tests than a full one.".to_owned());
+        caveats.push(detail!("commission-limit-quick"));
     }
     caveats
 }
 
-fn advice(report: &Report, members: &[DatasetMember<'_>]) -> Vec<String> {
+fn advice(report: &Report, members: &[DatasetMember<'_>]) -> Vec<Detail> {
     let (data, mut advice) = (&report.data, Vec::new());
     match &report.image_model {
-        None => advice.push("30 or more compliant scans train an image model for this scanner and set the hold rate.".to_owned()),
-        Some(model) if model.scans < TRAINING_MAX => advice.push(format!(
-            "Up to {TRAINING_MAX} compliant scans train the model, and it had {}. Scans of other shipments and goods help most.",
-            model.scans
+        None => advice.push(detail!("commission-advice-scans")),
+        Some(model) if model.scans < TRAINING_MAX => advice.push(detail!(
+            "commission-advice-more-scans",
+            max = TRAINING_MAX,
+            scans = model.scans
         )),
         Some(_) => {}
     }
@@ -183,26 +171,24 @@ fn advice(report: &Report, members: &[DatasetMember<'_>]) -> Vec<String> {
         .count()
     {
         0 => {}
-        count => advice.push(format!(
-            "A size type for the {count} scans without one gives their true scale, which is now guessed from the image."
-        )),
+        count => advice.push(detail!("commission-advice-size", count)),
     }
     if report.image_model.is_some() && report.goods_match.is_none() {
-        advice.push(
-            "HS codes, with several shipments of each heading, let the model check images against the declared goods."
-                .to_owned(),
-        );
+        advice.push(detail!("commission-advice-codes"));
     }
     let finds = scans().filter(|member| member.container.has_confirmed_find()).count();
     if finds < RECOMMENDED_FINDS {
-        advice.push(format!(
-            "Scans of real finds test detection on real concealment. The data has {finds}; {RECOMMENDED_FINDS} would give it within about 18 points."
+        advice.push(detail!(
+            "commission-advice-finds",
+            finds,
+            recommended = RECOMMENDED_FINDS
         ));
     }
     if data.honest_passes < RECOMMENDED_PASSES {
-        advice.push(format!(
-            "{RECOMMENDED_PASSES} quiet portal passes can show a false positive rate below 1 %. The data has {}.",
-            data.honest_passes
+        advice.push(detail!(
+            "commission-advice-passes",
+            recommended = RECOMMENDED_PASSES,
+            passes = data.honest_passes
         ));
     }
     advice

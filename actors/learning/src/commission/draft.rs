@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 
 use portcullis_detectors::LearnedModels;
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::policy::{Coefficient, Policy, Requirement, Scope, Tier};
 
@@ -11,7 +13,7 @@ use super::{BasePolicy, Options, external};
 
 /// Returns the draft and a description of each change. The draft still has the base policy's thresholds and image
 /// model.
-pub(super) fn draft(containers: &[Container], options: &Options) -> (Policy, Vec<String>) {
+pub(super) fn draft(containers: &[Container], options: &Options) -> (Policy, Vec<Detail>) {
     let (BasePolicy::BuiltIn(base) | BasePolicy::Own(base)) = &options.base;
     let (mut policy, mut changes) = (base.clone(), Vec::new());
     policy.name.clone_from(&options.name);
@@ -26,9 +28,7 @@ pub(super) fn draft(containers: &[Container], options: &Options) -> (Policy, Vec
         policy
             .required
             .retain(|requirement| requirement.modality != Modality::Radiography);
-        let change = "An X-ray image is not required: a container can be released if the beam did not penetrate its load, \
-                      and also if the scanner sent no image.";
-        changes.push(change.to_owned());
+        changes.push(detail!("commission-change-image-optional"));
     }
     (policy, changes)
 }
@@ -37,7 +37,7 @@ pub(super) fn draft(containers: &[Container], options: &Options) -> (Policy, Vec
 pub(super) fn drop_simulated_manifest_models(
     policy: &mut Policy,
     models: &LearnedModels,
-    changes: &mut Vec<String>,
+    changes: &mut Vec<Detail>,
 ) -> LearnedModels {
     let (mut models, original_model_count) = (models.clone(), policy.manifest_models.len());
     let removed_families = models.manifests.remove_simulated();
@@ -51,7 +51,7 @@ pub(super) fn drop_simulated_manifest_models(
                 .weights
                 .retain(|entry| entry.modality != Modality::Manifest);
         }
-        changes.push("Built-in rules replace the declaration models that were trained on simulated trade.".to_owned());
+        changes.push(detail!("commission-change-rules"));
     }
     models
 }
@@ -72,49 +72,41 @@ pub(super) fn sources(containers: &[Container]) -> BTreeSet<Modality> {
 
 /// Adapts the shipped policy, which assumes simulated lanes with every sensor, to the available sources. The radiation
 /// portal always stays required.
-fn adapt_to_sources(sources: &BTreeSet<Modality>, policy: &mut Policy, changes: &mut Vec<String>) {
+fn adapt_to_sources(sources: &BTreeSet<Modality>, policy: &mut Policy, changes: &mut Vec<Detail>) {
     let stays_required =
         |entry: &Requirement| entry.modality == Modality::Radiation || sources.contains(&entry.modality);
     let dropped = policy.required.iter().filter(|entry| !stays_required(entry));
     let dropped: Vec<&str> = dropped.map(|entry| entry.modality.as_str()).collect();
     if !dropped.is_empty() {
-        changes.push(format!(
-            "Not required, because the data has none: {}.",
-            dropped.join(", ")
-        ));
+        changes.push(detail!("commission-change-not-required", sources = dropped.join(", ")));
     }
     policy.required.retain(stays_required);
     // Turn off rescans (`look_again`) and drift monitoring (`watch`).
     (policy.look_again, policy.watch) = (None, None);
-    changes.push("No rescans and no drift charts: those of the shipped policy are for simulated lanes.".to_owned());
+    changes.push(detail!("commission-change-no-rescans"));
     if sources.contains(&Modality::Radiography) && policy.image_review.is_none() {
-        let change = "No analyst reads the images, and a radiation portal is required. To keep your port's image review and \
-                      requirements, give its policy with --base, such as x-ray-only.toml.";
-        changes.push(change.to_owned());
+        changes.push(detail!("commission-change-no-analyst"));
     }
     if !sources.contains(&Modality::Manifest) {
         policy.manifest_models.clear();
         policy.coefficients.retain(|entry| entry.modality != Modality::Manifest);
-        changes.push("Declarations add nothing to the scores, because the data has none to calibrate on.".to_owned());
+        changes.push(detail!("commission-change-no-declarations"));
     }
 }
 
 /// Prepares the policy for a newly trained image model. Resets the X-ray coefficient, requires an X-ray image unless
 /// the options make it optional, and removes the drift charts whose expected values depend on the previous model.
-pub(super) fn prepare_for_new_model(policy: &mut Policy, options: &Options, changes: &mut Vec<String>) {
+pub(super) fn prepare_for_new_model(policy: &mut Policy, options: &Options, changes: &mut Vec<Detail>) {
     let modality = Modality::Radiography;
     set_coefficient(policy, modality, 1_000);
     if !options.release_unseen && require(policy, modality) {
-        changes.push("An X-ray image is now required of every container.".to_owned());
+        changes.push(detail!("commission-change-image-required"));
     }
     if let Some(drift_baseline) = &mut policy.watch {
         drift_baseline.weights.retain(|chart| chart.modality != modality);
         let outcome_rate_charts = &mut drift_baseline.shares;
         outcome_rate_charts.clear();
-        changes.push(
-            "The drift charts of the X-ray scanner and of the shares are removed: their baselines no longer hold."
-                .to_owned(),
-        );
+        changes.push(detail!("commission-change-no-charts"));
     }
     policy.watch.take_if(|drift_baseline| drift_baseline.weights.is_empty());
 }

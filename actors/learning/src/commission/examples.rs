@@ -1,6 +1,8 @@
 //! Selects example scans for the report: false positives, real finds, and scans with an inserted ("projected")
 //! synthetic threat that was detected or missed.
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::Value;
 use portcullis_domain::explanation::ImageRegion;
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::policy::Tier;
@@ -8,7 +10,7 @@ use portcullis_domain::policy::Tier;
 use super::RunContext;
 use super::metrics::{TrialMetrics, describe_reason};
 use super::picture::Picture;
-use super::report::Example;
+use super::report::{Example, keyword};
 use super::scoring::Trial;
 use super::thresholds::{ALWAYS_HELD, HoldScorer};
 use super::trials::Projection;
@@ -65,12 +67,16 @@ fn example(
     }
     let picture = Picture::from_strips(&strips)?;
     let content = match projection {
-        Some(item) => format!("Projected {}", item.shape.name()),
-        None if container.is_compliant() => "Presumed compliant".to_owned(),
-        None => format!("Real find ({})", container.class),
+        Some(item) => detail!("commission-example-projected", shape = keyword(item.shape.name())),
+        None if container.is_compliant() => detail!("commission-example-compliant"),
+        None => detail!("commission-example-find", class = container.class),
     };
     let verdict = trial.verdict(metrics.policy, metrics.now);
-    let reasons: Vec<String> = verdict.reasons.iter().filter_map(describe_reason).collect();
+    let reasons = Value::list(", ", verdict.reasons.iter().filter_map(describe_reason));
+    let facts = match verdict.tier {
+        Tier::Release => detail!("commission-example-missed", content),
+        _ => detail!("commission-example-held", content, reasons),
+    };
     let findings = trial
         .evidence
         .iter()
@@ -80,10 +86,8 @@ fn example(
         findings.filter(|finding| matches!(finding.code, FindingCode::DensityAnomaly | FindingCode::AlgorithmRegion));
     Some(Example {
         name: container.name.clone(),
-        caption: match verdict.tier {
-            Tier::Release => format!("{content}: missed"),
-            _ => format!("{content}: held ({})", reasons.join(", ")),
-        },
+        caption: facts.to_string(),
+        facts,
         size: picture.size(),
         threat,
         marks: marks

@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use portcullis_detectors::algorithm::Model;
 use portcullis_detectors::radiography::declared_heading;
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::fusion::Reason;
@@ -12,7 +14,7 @@ use portcullis_domain::policy::{FamilyRule, Policy, Tier};
 
 use super::rates::{hit_rate, roc_curve};
 use super::report::{
-    AlgorithmReport, Curve, GoodsMatch, GroupRate, HoldRates, HoldReasonCount, LoadRates, ThresholdChange,
+    AlgorithmReport, Curve, GoodsMatch, GroupRate, HoldRates, HoldReasonCount, LoadRates, ThresholdChange, keyword,
 };
 use super::scoring::Trial;
 use super::thresholds::{ALWAYS_HELD, HoldScorer, hold_budget, sorted_descending, threshold_for_count};
@@ -102,8 +104,9 @@ impl<'a> TrialMetrics<'a> {
                 .iter()
                 .filter_map(describe_reason)
             {
-                let cause = causes.entry(reason.clone()).or_insert_with(|| HoldReasonCount {
-                    reason,
+                let cause = causes.entry(reason.to_string()).or_insert_with(|| HoldReasonCount {
+                    reason: reason.to_string(),
+                    facts: reason,
                     count: 0,
                     example: trial.member.container.name.clone(),
                 });
@@ -142,20 +145,20 @@ impl<'a> TrialMetrics<'a> {
 
     /// Returns the hold rate of real finds by class and sensor. `unscanned` holds the containers without an X-ray scan.
     pub(super) fn real_finds(&self, unscanned: &[Trial<'_>]) -> Vec<GroupRate> {
-        let mut classes: BTreeMap<String, Vec<&Trial<'_>>> = BTreeMap::new();
+        let mut classes: BTreeMap<String, (Detail, Vec<&Trial<'_>>)> = BTreeMap::new();
         let trials = self.scans.iter().map(|scan| &scan.unmodified).chain(unscanned);
         for trial in trials.filter(|trial| trial.member.container.has_confirmed_find()) {
-            let sensor_label = if trial.member.has_scan {
-                "scans"
-            } else {
-                "portal passes"
+            let class = &trial.member.container.class;
+            let name = match trial.member.has_scan {
+                true => detail!("commission-row-class-scans", class),
+                false => detail!("commission-row-class-passes", class),
             };
-            let name = format!("{}, {sensor_label}", trial.member.container.class);
-            classes.entry(name).or_default().push(trial);
+            let (_, group) = classes.entry(name.to_string()).or_insert((name, Vec::new()));
+            group.push(trial);
         }
-        let classes = classes.into_iter();
+        let classes = classes.into_values();
         classes
-            .filter_map(|(name, trials)| GroupRate::from_rate(&name, self.measured_hold_rate(trials)))
+            .filter_map(|(name, trials)| GroupRate::from_rate(name, self.measured_hold_rate(trials)))
             .collect()
     }
 
@@ -210,7 +213,7 @@ impl<'a> TrialMetrics<'a> {
             let [compliant, threats] =
                 [&compliant, &threats].map(|pairs| Vec::from_iter(pairs.iter().map(|pair| pair[pair_index])));
             let curve = self.detection_curve("", &compliant, &threats, &|trial| hold_scorer.score(trial))?;
-            GroupRate::from_rate(&format!("{scans} scans"), Some(curve.held))
+            GroupRate::from_rate(detail!("commission-row-scans", scans), Some(curve.held))
         };
         [scans.div_ceil(2), scans]
             .into_iter()
@@ -312,17 +315,20 @@ fn decibans(milli: i32) -> f64 {
 }
 
 /// Describes a hold reason. Returns `None` for reasons that do not cause a hold.
-pub(super) fn describe_reason(reason: &Reason) -> Option<String> {
+pub(super) fn describe_reason(reason: &Reason) -> Option<Detail> {
     match reason {
-        Reason::Score { family, .. } => Some(format!("score for {family}")),
+        Reason::Score { family, .. } => Some(detail!(
+            "commission-reason-score",
+            family = keyword(&family.to_string())
+        )),
         Reason::Missing { modality, .. } | Reason::NotSeen { modality, .. } | Reason::Stale { modality, .. } => {
             Some(inconclusive_reason(*modality))
         }
-        Reason::Found { code, .. } => Some(format!("finding {}", code.as_str())),
+        Reason::Found { code, .. } => Some(detail!("commission-reason-finding", code = code.as_str())),
         _ => None,
     }
 }
 
-pub(super) fn inconclusive_reason(modality: Modality) -> String {
-    format!("no clear view from {}", modality.describe())
+pub(super) fn inconclusive_reason(modality: Modality) -> Detail {
+    detail!("commission-reason-unseen", instrument = keyword(&modality.describe()))
 }

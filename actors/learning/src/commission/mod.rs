@@ -32,6 +32,7 @@ use std::sync::Arc;
 use portcullis_detectors::LearnedModels;
 use portcullis_detectors::algorithm::{Model, Scorer};
 use portcullis_detectors::radiography::{ImageModel, Structure};
+use portcullis_domain::detail::Detail;
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::policy::{InvalidPolicy, Policy};
@@ -42,7 +43,7 @@ use crate::Estimate;
 use crate::recorded::{Rate, UnreadableFile};
 use external::RetryingScorer;
 use metrics::TrialMetrics;
-use report::{DataCollectionAdvice, DataSummary, HoldReasonCount, Report, TrainingSummary};
+use report::{DataCollectionAdvice, DataSummary, HoldReasonCount, Report, ReportFacts, TrainingSummary};
 use scoring::Trial;
 pub use shipments::assign_shipment_ids;
 pub use source::{Container, FolderSource, Source};
@@ -228,7 +229,7 @@ pub fn commission(
         now: options.now,
     };
     let mut report = build_report(&run, &evaluation, &members, trained.as_ref(), data, progress)?;
-    report.changes = changes;
+    report.facts.changes = changes;
     advice::add_to_report(&mut report, &policy, &members, options);
     if trained.is_some() {
         let (BasePolicy::BuiltIn(base) | BasePolicy::Own(base)) = &options.base;
@@ -240,9 +241,13 @@ pub fn commission(
         report.baseline = baseline::measure(&base_run, &evaluation, &|done, total| {
             progress("Testing the base policy", done, total)
         })?;
-        report.limits.extend(advice::baseline_caveats(base, models, options));
+        report
+            .facts
+            .limits
+            .extend(advice::baseline_caveats(base, models, options));
     }
-    report.warnings = warnings::for_report(&report);
+    report.facts.warnings = warnings::for_report(&report);
+    report.render_sentences();
     Ok(CommissionOutput {
         image_model: trained.map(|trained| trained.model),
         policy,
@@ -272,7 +277,7 @@ fn calibrate_policy(
     run: &RunContext<'_>,
     trained: &TrainedModels,
     results: &[ScanTrials<'_>],
-    changes: &mut Vec<String>,
+    changes: &mut Vec<Detail>,
 ) -> (Policy, Policy) {
     let (options, mut untuned) = (run.options, run.policy.clone());
     let compliant = results.iter().map(|scan| &scan.unmodified);
@@ -371,6 +376,7 @@ fn build_report(
             ..DataCollectionAdvice::default()
         },
         examples: examples::choose(run, evaluation),
+        facts: ReportFacts::default(),
     })
 }
 

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use portcullis_domain::detail::Detail;
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::policy::Policy;
 
@@ -107,7 +108,7 @@ pub(super) fn measure(
     Ok(Some(PortalReport {
         held,
         by_portal: by_portal
-            .filter_map(|(name, outcomes)| GroupRate::from_rate(name, hit_rate(outcomes)))
+            .filter_map(|(name, outcomes)| GroupRate::from_rate(Detail::verbatim(name), hit_rate(outcomes)))
             .collect(),
         injected: injected.collect(),
     }))

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use portcullis_domain::detail::{Catalogue, Detail, Value};
 use serde::Serialize;
 
 use super::survey::DatasetMember;
@@ -63,6 +64,23 @@ pub struct Report {
     pub more_data: DataCollectionAdvice,
     /// Example scans.
     pub examples: Vec<Example>,
+    /// The typed form of the report's sentences.
+    #[serde(skip)]
+    pub facts: ReportFacts,
+}
+
+/// The lists of sentences of a [`Report`], in the typed form that can be translated.
+#[derive(Debug, Clone, Default)]
+#[non_exhaustive]
+pub struct ReportFacts {
+    /// See [`Report::warnings`].
+    pub warnings: Vec<Detail>,
+    /// See [`Report::changes`].
+    pub changes: Vec<Detail>,
+    /// See [`Report::limits`].
+    pub limits: Vec<Detail>,
+    /// See [`DataCollectionAdvice::advice`].
+    pub advice: Vec<Detail>,
 }
 
 /// The rates of the base policy, with its own models and thresholds.
@@ -162,6 +180,9 @@ pub struct DuplicateFile {
 pub struct HoldReasonCount {
     /// A human-readable description.
     pub reason: String,
+    /// The typed form of `reason`.
+    #[serde(skip)]
+    pub facts: Detail,
     /// Number of containers held for this reason.
     pub count: usize,
     /// Name of the first such container.
@@ -192,6 +213,9 @@ pub struct TrainingSummary {
 pub struct GroupRate {
     /// The group's name.
     pub name: String,
+    /// The typed form of `name`.
+    #[serde(skip)]
+    pub facts: Detail,
     /// The fraction of the group that is held.
     pub held: Rate,
 }
@@ -307,6 +331,9 @@ pub struct Example {
     pub name: String,
     /// Describes the scan's content and the verdict.
     pub caption: String,
+    /// The typed form of `caption`.
+    #[serde(skip)]
+    pub facts: Detail,
     /// The scan's width and height in pixels. `threat` and `marks` use these coordinates.
     pub size: (u32, u32),
     /// Bounding box of the projected threat: left, top, right, bottom.
@@ -316,6 +343,30 @@ pub struct Example {
     /// The image with square pixels.
     #[serde(skip)]
     pub jpeg: Vec<u8>,
+}
+
+/// Returns the translatable form of a name in the report, such as a shape or a threat family. A name that the catalogue
+/// lacks stays as it is.
+pub fn keyword(name: &str) -> Detail {
+    let id = format!("commission-word-{}", name.to_lowercase().replace(' ', "-"));
+    let known = Detail::from_parts(&id, Vec::new()).filter(|_| Catalogue::english().contains(&id));
+    known.unwrap_or_else(|| Detail::verbatim(name))
+}
+
+/// Returns the number of [`percent`](super::percent), as a message's argument.
+pub fn percent_value(share: f64) -> Value {
+    Value::number(super::percent(share).trim_end_matches(" %"))
+}
+
+impl Report {
+    /// Fills the lists of English sentences from `facts`.
+    pub(super) fn render_sentences(&mut self) {
+        let render = |facts: &[Detail]| Vec::from_iter(facts.iter().map(ToString::to_string));
+        self.warnings = render(&self.facts.warnings);
+        self.changes = render(&self.facts.changes);
+        self.limits = render(&self.facts.limits);
+        self.more_data.advice = render(&self.facts.advice);
+    }
 }
 
 impl LoadRates {
@@ -347,9 +398,10 @@ impl DataSummary {
 }
 
 impl GroupRate {
-    pub(super) fn from_rate(name: &str, held: Option<Rate>) -> Option<Self> {
+    pub(super) fn from_rate(name: Detail, held: Option<Rate>) -> Option<Self> {
         held.map(|held| Self {
-            name: name.to_owned(),
+            name: name.to_string(),
+            facts: name,
             held,
         })
     }

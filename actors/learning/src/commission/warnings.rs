@@ -1,53 +1,49 @@
 //! Builds the warnings at the top of the report: results that may be a reason not to use the policy.
 
-use super::percent;
-use super::report::{LoadRates, Report, ThresholdChange};
+use portcullis_domain::detail;
+use portcullis_domain::detail::{Detail, Value};
+
+use super::report::{LoadRates, Report, ThresholdChange, keyword, percent_value};
 
 /// Smallest threshold change that causes a warning: a factor of four in odds.
 const LARGE_CHANGE_DECIBANS: f64 = 6.0;
 
-pub(super) fn for_report(report: &Report) -> Vec<String> {
+pub(super) fn for_report(report: &Report) -> Vec<Detail> {
     let Some(baseline) = &report.baseline else {
         return Vec::new();
     };
     let mut warnings = Vec::from_iter(report.thresholds.iter().filter_map(large_change));
     let held = report.hold_rate;
     if held.share.value > report.hold_rate_requested + 1e-9 {
-        warnings.push(format!(
-            "Plan for a hold rate of {}, not the requested {}. No threshold releases opaque loads, cut-off scans or findings, and \
-             part of the rate is reserved for detection on top of them.",
-            percent(held.share.value),
-            percent(report.hold_rate_requested)
+        warnings.push(detail!(
+            "commission-warning-rate",
+            held = percent_value(held.share.value),
+            requested = percent_value(report.hold_rate_requested)
         ));
     }
     match LoadRates::laden_detection(&report.by_load).zip(LoadRates::laden_detection(&baseline.by_load)) {
-        None => warnings.push(
-            "Detection in laden containers was not measured. Add scans of laden containers, and make a full run.".to_owned(),
-        ),
-        Some((new, old)) if new.count <= old.count && held.count >= baseline.hold_rate.count => warnings.push(format!(
-            "Training did not help on these scans: {} finds at least as many threats in laden containers, with no more holds.",
-            baseline.policy
-        )),
+        None => warnings.push(detail!("commission-warning-unmeasured")),
+        Some((new, old)) if new.count <= old.count && held.count >= baseline.hold_rate.count => {
+            warnings.push(detail!("commission-warning-no-gain", policy = baseline.policy))
+        }
         Some(_) => {}
     }
     warnings
 }
 
 /// Describes a large change to the review threshold or, failing that, to the examination threshold.
-fn large_change(thresholds: &ThresholdChange) -> Option<String> {
+fn large_change(thresholds: &ThresholdChange) -> Option<Detail> {
     let ThresholdChange { family, before, after } = thresholds;
     let changes = [("review", after[0] - before[0]), ("examination", after[1] - before[1])];
     let (tier, change) = changes
         .into_iter()
         .find(|(_, change)| change.abs() >= LARGE_CHANGE_DECIBANS)?;
-    let factor = libm::pow(10.0, change.abs() / 10.0);
-    let (direction, effect) = match change > 0.0 {
-        true => ("rises", "needs much stronger evidence"),
-        false => ("falls", "needs much less evidence"),
-    };
-    Some(format!(
-        "The {tier} threshold for \"{family}\" {direction} by a factor of {factor:.0} in odds: reaching it {effect}, from any source."
-    ))
+    let factor = Value::fixed(libm::pow(10.0, change.abs() / 10.0), 0);
+    let (tier, family) = (keyword(tier), keyword(family));
+    Some(match change > 0.0 {
+        true => detail!("commission-warning-rises", tier, family, factor),
+        false => detail!("commission-warning-falls", tier, family, factor),
+    })
 }
 
 #[cfg(test)]
@@ -72,7 +68,7 @@ mod tests {
             ([2.0, 16.0], "falls by a factor of 10 "),
             ([12.0, 26.0], "examination threshold"),
         ] {
-            assert!(warning(after).unwrap().contains(expected), "{expected}");
+            assert!(warning(after).unwrap().to_string().contains(expected), "{expected}");
         }
     }
 }

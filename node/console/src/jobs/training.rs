@@ -60,7 +60,7 @@ pub(super) async fn report(api: ApiClient, frame: Frame, Path(job): Path<u64>) -
         (CONTENT_SECURITY_POLICY, REPORT_CSP),
     ];
     match job_client(&api).get_job_report(pb::GetJobReportRequest { job }).await {
-        Ok(report) => (headers, report.into_inner().html).into_response(),
+        Ok(report) => (headers, crate::training_report::translate(&report.get_ref().html)).into_response(),
         Err(status) => refusal_page(&status, PAGE_PATH),
     }
 }

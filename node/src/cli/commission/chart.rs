@@ -15,22 +15,24 @@ const LINE_STYLES: [(&str, &str); 5] = [
 
 /// A data series. Both coordinates of each point range from 0 to 1.
 pub(super) struct Line {
-    pub(super) name: String,
+    pub(super) name: Markup,
     pub(super) points: Vec<(f64, f64)>,
 }
 
 /// A chart whose vertical axis is the fraction of containers held.
-pub(super) struct Chart<'a> {
-    pub(super) x_label: &'a str,
-    pub(super) y_label: &'a str,
+pub(super) struct Chart {
+    /// Describes the chart for screen readers.
+    pub(super) title: Markup,
+    pub(super) x_label: Markup,
+    pub(super) y_label: Markup,
     /// Positions on the horizontal axis, with their labels.
-    pub(super) ticks: Vec<(f64, String)>,
+    pub(super) ticks: Vec<(f64, Markup)>,
     /// A horizontal position to highlight with a vertical line, and its label.
-    pub(super) marker: Option<(f64, &'a str)>,
+    pub(super) marker: Option<(f64, Markup)>,
     pub(super) lines: Vec<Line>,
 }
 
-impl Chart<'_> {
+impl Chart {
     pub(super) fn svg(&self) -> Markup {
         let (left, top, width, height) = PLOT_AREA;
         let round = |value: f64| (value * 10.0).round() / 10.0;
@@ -45,7 +47,8 @@ impl Chart<'_> {
         };
         html! {
             figure.chart {
-                svg viewBox="0 0 515 325" role="img" aria-label={ (self.y_label) " against " (self.x_label) } {
+                svg viewBox="0 0 515 325" role="img" {
+                    title { (self.title) }
                     @for percent in [0, 20, 40, 60, 80, 100] {
                         @let level = y(f64::from(percent) / 100.0);
                         line.grid x1=(left) x2=(x(1.0)) y1=(level) y2=(level) {}
@@ -57,9 +60,9 @@ impl Chart<'_> {
                     }
                     text x=(x(0.5)) y="319" text-anchor="middle" { (self.x_label) }
                     text transform={ "translate(10," (y(0.5)) ") rotate(-90)" } text-anchor="middle" { (self.y_label) }
-                    @if let Some((at, label)) = self.marker {
-                        line.marker x1=(x(at)) x2=(x(at)) y1=(top) y2=(y(0.0)) {}
-                        text x=(x(at) + 5.0) y=(y(0.0) - 6.0) { (label) }
+                    @if let Some((at, label)) = &self.marker {
+                        line.marker x1=(x(*at)) x2=(x(*at)) y1=(top) y2=(y(0.0)) {}
+                        text x=(x(*at) + 5.0) y=(y(0.0) - 6.0) { (label) }
                     }
                     @for (line, (colour, dashes)) in self.lines.iter().zip(LINE_STYLES).rev() {
                         polyline points=(path(line)) fill="none" stroke=(colour) stroke-dasharray=(dashes) stroke-width="2" {}

@@ -1,24 +1,21 @@
 //! Builds the rows that compare the new policy's rates with the base policy's, for the terminal and the HTML report.
 
-use portcullis_learning::commission::percent;
-use portcullis_learning::commission::report::{LoadRates, Report};
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
+use portcullis_learning::commission::report::{LoadRates, Report, keyword, percent_value};
 use portcullis_learning::recorded::Rate;
 
 /// One metric under the new policy and the base policy.
 pub(super) struct Row {
-    pub(super) name: String,
+    pub(super) name: Detail,
     pub(super) rate: Rate,
     /// The rate under the base policy, if it was measured.
     pub(super) base_rate: Option<Rate>,
 }
 
 impl Row {
-    pub(super) fn new(name: impl Into<String>, rate: Rate, base_rate: Option<Rate>) -> Self {
-        Self {
-            name: name.into(),
-            rate,
-            base_rate,
-        }
+    pub(super) fn new(name: Detail, rate: Rate, base_rate: Option<Rate>) -> Self {
+        Self { name, rate, base_rate }
     }
 }
 
@@ -27,11 +24,10 @@ pub(super) fn headline_rows(report: &Report) -> Vec<Row> {
     let base = report.baseline.as_ref();
     let base_rate = base.and_then(|base| LoadRates::laden_detection(&base.by_load));
     let detection = LoadRates::laden_detection(&report.by_load);
-    let mut rows =
-        Vec::from_iter(detection.map(|rate| Row::new("projected threats found in laden containers", rate, base_rate)));
-    let hold_label = format!(
-        "compliant containers held ({} requested)",
-        percent(report.hold_rate_requested)
+    let mut rows = Vec::from_iter(detection.map(|rate| Row::new(detail!("commission-row-found"), rate, base_rate)));
+    let hold_label = detail!(
+        "commission-row-held",
+        requested = percent_value(report.hold_rate_requested)
     );
     rows.push(Row::new(hold_label, report.hold_rate, base.map(|base| base.hold_rate)));
     rows
@@ -46,7 +42,7 @@ pub(super) fn hold_rate_breakdown(report: &Report) -> Vec<Row> {
             .find(|base_part| base_part.kind == part.kind)
             .map(|base_part| base_part.held);
         Row::new(
-            format!("of which {} scans ({} in the data)", part.kind, part.scans),
+            detail!("commission-row-kind", kind = keyword(part.kind), scans = part.scans),
             part.held,
             base_rate,
         )
@@ -60,16 +56,18 @@ pub(super) fn rows_by_load(report: &Report) -> Vec<Row> {
     for load in &report.by_load {
         let mut base_loads = report.baseline.iter().flat_map(|base| &base.by_load);
         let base_rates = base_loads.find(|rates| rates.load == load.load);
-        let mut add = |label: &str, select: fn(&LoadRates) -> Option<Rate>| {
-            let name = format!("{}: {label}", load.load);
+        let mut add = |measure: Detail, select: fn(&LoadRates) -> Option<Rate>| {
+            let name = detail!("commission-labelled", label = keyword(load.load), value = measure);
             rows.extend(select(load).map(|rate| Row::new(name, rate, base_rates.and_then(select))));
         };
         // `honest` has the rates for unmodified compliant scans, and `threats` those for scans with a synthetic threat
         // added.
-        add("compliant, held as suspect", |rates| Some(rates.honest.found));
-        add("compliant, held for no clear view", |rates| Some(rates.honest.not_seen));
-        add("threats found", |rates| Some(rates.threats?.found));
-        add("threats held for no clear view", |rates| Some(rates.threats?.not_seen));
+        add(detail!("commission-row-suspect"), |rates| Some(rates.honest.found));
+        add(detail!("commission-row-unseen"), |rates| Some(rates.honest.not_seen));
+        add(detail!("commission-row-threats"), |rates| Some(rates.threats?.found));
+        add(detail!("commission-row-threats-unseen"), |rates| {
+            Some(rates.threats?.not_seen)
+        });
     }
     rows
 }

@@ -1,27 +1,52 @@
-//! Renders the commissioning report as a self-contained HTML file without scripts.
+//! Renders the commissioning report as a self-contained HTML file without scripts. The page is in English. Each text
+//! also carries its typed form, from which the console translates it for each reader.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
-use portcullis_learning::commission::percent;
+use portcullis_domain::detail;
+use portcullis_domain::detail::{Detail, Value};
 use portcullis_learning::commission::report::{
-    AlgorithmReport, Curve, DataSummary, DuplicateFile, Example, GoodsMatch, GroupRate, PortalReport, Report,
+    AlgorithmReport, Curve, DataSummary, DuplicateFile, Example, GoodsMatch, GroupRate, PortalReport, Report, keyword,
+    percent_value,
 };
 use portcullis_learning::recorded::{Rate, UnreadableFile};
+use portcullis_wire::detail::encode_detail;
 
 use super::chart::{Chart, Line};
 use super::comparison::{self, Row};
-use super::text::{self, format_interval};
 
 /// Maximum number of files shown per list. `report.json` lists them all.
 const MAX_LISTED_FILES: usize = 500;
 
+fn text(detail: Detail) -> Markup {
+    match detail.as_verbatim() {
+        Some(verbatim) => html! { (verbatim) },
+        None => portcullis_console::translatable_text(&detail.to_string(), &encode_detail(&detail)),
+    }
+}
+
+fn number(value: Value) -> Markup {
+    text(detail!("commission-number", value))
+}
+
+fn percent(share: f64) -> Detail {
+    detail!("commission-percent", value = percent_value(share))
+}
+
+fn interval(low: f64, high: f64) -> Detail {
+    detail!(
+        "commission-interval",
+        low = percent_value(low),
+        high = percent_value(high)
+    )
+}
+
 pub(super) fn render_html(report: &Report) -> String {
     // `limits` lists the caveats of the results. If no image model was trained, the first caveat gives the reason. Show
     // that one as a warning.
-    let (warning, limits) = report
-        .limits
-        .split_at(usize::from(report.image_model.is_none()).min(report.limits.len()));
+    let limits = &report.facts.limits;
+    let (warning, limits) = limits.split_at(usize::from(report.image_model.is_none()).min(limits.len()));
     let page = html! {
         (DOCTYPE)
         html lang="en" {
@@ -29,21 +54,18 @@ pub(super) fn render_html(report: &Report) -> String {
                 meta charset="utf-8";
                 meta name="viewport" content="width=device-width";
                 meta http-equiv="Content-Security-Policy" content="default-src 'none'; img-src data:; style-src 'unsafe-inline'";
-                title { "Commissioning report: " (report.policy) }
+                title { (report.policy) " · Portcullis" }
                 style { (PreEscaped(include_str!("page.css"))) }
             }
             body { main {
-                h1 { "Commissioning report: " (report.policy) }
-                p.note { (text::describe_data(&report.data)) "." }
-                @for warning in warning { p.warning { (warning) } }
+                h1 { (text(detail!("commission-title", policy = report.policy))) }
+                p.note { (text(describe_data(&report.data))) }
+                @for warning in warning { p.warning { (text(warning.clone())) } }
                 (headline_tiles(report))
-                @for warning in &report.warnings { p.warning { (warning) } }
-                p.note {
-                    "Held means review or exam. Each scan was judged by a model that had not seen its shipment. Intervals are exact "
-                    "(Clopper-Pearson, 95 %), and count shipments rather than scans."
-                }
+                @for warning in &report.facts.warnings { p.warning { (text(warning.clone())) } }
+                p.note { (text(detail!("commission-method"))) }
                 (before_and_after(report))
-                h2 { "Limits" }
+                h2 { (text(detail!("commission-limits"))) }
                 (bullet_list(limits))
                 (detection_section(report))
                 @if let Some(algorithm) = &report.algorithm { (external_algorithm_section(algorithm, report.hold_rate_requested)) }
@@ -59,24 +81,42 @@ pub(super) fn render_html(report: &Report) -> String {
     page.into_string()
 }
 
+fn describe_data(data: &DataSummary) -> Detail {
+    let counts = [
+        (detail!("commission-data-scans"), data.honest_scans),
+        (detail!("commission-data-shipments"), data.shipments),
+        (detail!("commission-data-passes"), data.honest_passes),
+        (detail!("commission-data-declarations"), data.declared),
+        (detail!("commission-data-finds"), data.finds),
+        (detail!("commission-data-suspicious"), data.read_as_suspicious),
+        (detail!("commission-data-unreadable-scans"), data.read_as_unreadable),
+        (detail!("commission-data-duplicates"), data.duplicates.len()),
+        (detail!("commission-data-unreadable-files"), data.unreadable.len()),
+        (detail!("commission-data-unused"), data.unused.len()),
+    ];
+    let counts = counts.into_iter().filter(|(_, count)| *count > 0);
+    let counts = counts.map(|(label, count)| detail!("commission-data-count", label, count));
+    detail!("commission-data", counts = Value::list(", ", counts))
+}
+
 fn headline_tiles(report: &Report) -> Markup {
     let mut tiles = comparison::headline_rows(report);
     let wrong_hs_heading_detection = report.goods_match.as_ref().and_then(|goods| goods.swaps_noticed);
-    tiles.extend(wrong_hs_heading_detection.map(|rate| Row::new("swapped HS headings noticed", rate, None)));
+    tiles.extend(wrong_hs_heading_detection.map(|rate| Row::new(detail!("commission-row-swaps"), rate, None)));
     tiles.extend(
         report
             .portal
             .as_ref()
-            .map(|portal| Row::new("compliant portal passes held", portal.held, None)),
+            .map(|portal| Row::new(detail!("commission-row-passes"), portal.held, None)),
     );
     html! {
         .tiles {
             @for tile in &tiles {
                 div {
-                    strong { (percent(tile.rate.share.value)) }
-                    "of " (tile.name)
+                    strong { (text(percent(tile.rate.share.value))) }
+                    (text(detail!("commission-tile", name = tile.name)))
                     (interval_and_count(tile.rate))
-                    @if let Some(before) = tile.base_rate { b { "Before: " (percent(before.share.value)) } }
+                    @if let Some(before) = tile.base_rate { b { (text(detail!("commission-before", value = percent(before.share.value)))) } }
                 }
             }
         }
@@ -90,7 +130,8 @@ fn interval_and_count(
         share: estimate,
     }: Rate,
 ) -> Markup {
-    html! { small { (format_interval(estimate.low, estimate.high)) "; " (count) " of " (total) } }
+    let interval = interval(estimate.low, estimate.high);
+    html! { small { (text(detail!("commission-interval-and-count", interval, count, total))) } }
 }
 
 fn before_and_after(report: &Report) -> Markup {
@@ -98,27 +139,24 @@ fn before_and_after(report: &Report) -> Markup {
     rows.extend(comparison::hold_rate_breakdown(report));
     html! {
         @if let Some(base) = &report.baseline {
-            h2 { "Before and after" }
-            p {
-                "Training started from the policy " b { (base.policy) } ". Both policies judged the same scans and the same projected "
-                "threats. Traffic with more opaque, cut-off or paired scans (two containers on a trailer) is held more often."
-            }
+            h2 { (text(detail!("commission-comparison"))) }
+            p { (text(detail!("commission-comparison-about", policy = base.policy))) }
             (comparison_table(report, &rows))
         }
     }
 }
 
 fn comparison_table(report: &Report, rows: &[Row]) -> Markup {
-    let cell = |rate: Option<Rate>| html! { td { @if let Some(rate) = rate { b { (percent(rate.share.value)) } br; (interval_and_count(rate)) } } };
+    let cell = |rate: Option<Rate>| html! { td { @if let Some(rate) = rate { b { (text(percent(rate.share.value))) } br; (interval_and_count(rate)) } } };
     html! {
         table {
             tr {
-                th { "Measure" }
-                @if let Some(base) = &report.baseline { th { "Before: " (base.policy) } }
-                th { "New: " (report.policy) }
+                th { (text(detail!("commission-measure"))) }
+                @if let Some(base) = &report.baseline { th { (text(detail!("commission-before", value = base.policy))) } }
+                th { (text(detail!("commission-new", policy = report.policy))) }
             }
             @for row in rows {
-                tr { td { (row.name) } @if report.baseline.is_some() { (cell(row.base_rate)) } (cell(Some(row.rate))) }
+                tr { td { (text(row.name.clone())) } @if report.baseline.is_some() { (cell(row.base_rate)) } (cell(Some(row.rate))) }
             }
         }
     }
@@ -128,31 +166,31 @@ fn detection_section(report: &Report) -> Markup {
     let by_load = comparison::rows_by_load(report);
     html! {
         @if !by_load.is_empty() {
-            h2 { "Laden and empty containers" }
-            p { "Objects are easier to find in an empty container. A container that is held only because it could not be seen does not count as found." }
+            h2 { (text(detail!("commission-loads"))) }
+            p { (text(detail!("commission-loads-about"))) }
             (comparison_table(report, &by_load))
         }
         @if !report.shapes.is_empty() {
-            h2 { "Projected threats" }
-            p { "Synthetic objects were multiplied into compliant scans. Training used other shapes than these. These rates include empty containers and holds for no clear view." }
-            .beside { (detection_chart(&report.shapes, report.hold_rate_requested)) (curve_rates_table("Shape", &report.shapes)) }
+            h2 { (text(detail!("commission-threats"))) }
+            p { (text(detail!("commission-threats-about"))) }
+            .beside { (detection_chart(&report.shapes, report.hold_rate_requested)) (curve_rates_table(detail!("commission-shape"), &report.shapes)) }
         }
-        h2 { "Recorded containers" }
+        h2 { (text(detail!("commission-recorded"))) }
         .beside {
             div {
-                h3 { "Why compliant containers are held" }
-                @if report.hold_reasons.is_empty() { p { "None was held." } } @else {
+                h3 { (text(detail!("commission-why-held"))) }
+                @if report.hold_reasons.is_empty() { p { (text(detail!("commission-none-held"))) } } @else {
                     table {
-                        tr { th { "Reason" } th { "Count" } th { "Example" } }
+                        tr { th { (text(detail!("commission-reason"))) } th { (text(detail!("commission-count"))) } th { (text(detail!("commission-example"))) } }
                         @for cause in &report.hold_reasons {
-                            tr { td { (cause.reason) } td { (cause.count) } td { (cause.example) } }
+                            tr { td { (text(cause.facts.clone())) } td { (cause.count) } td { (cause.example) } }
                         }
                     }
                 }
             }
             div {
-                h3 { "Real finds and labelled sources" }
-                @if report.real_finds.is_empty() { p { "The data has none." } } @else { (group_rates_table("Class", &report.real_finds)) }
+                h3 { (text(detail!("commission-finds"))) }
+                @if report.real_finds.is_empty() { p { (text(detail!("commission-no-finds"))) } } @else { (group_rates_table(detail!("commission-class"), &report.real_finds)) }
             }
         }
     }
@@ -160,21 +198,18 @@ fn detection_section(report: &Report) -> Markup {
 
 fn external_algorithm_section(algorithm: &AlgorithmReport, requested_hold_rate: f64) -> Markup {
     html! {
-        h2 { "External algorithm " (algorithm.model) }
-        p {
-            "Each row has its own threshold for the requested hold rate. The policy uses both: it adds half of the algorithm's "
-            "weight, as the sensor kind " code { (algorithm.kind) } ". A low score adds no weight."
-        }
+        h2 { (text(detail!("commission-algorithm", model = algorithm.model))) }
+        p { (text(detail!("commission-algorithm-about", kind = algorithm.kind))) }
         @if algorithm.calibration.iter().all(|(_, weight)| *weight == 0.0) {
-            p.warning { "Its score does not rise with projected threats, so it gets no weight." }
+            p.warning { (text(detail!("commission-algorithm-useless"))) }
         }
         .beside {
             (detection_chart(&algorithm.curves, requested_hold_rate))
             div {
-                (curve_rates_table("Detector", &algorithm.curves))
+                (curve_rates_table(detail!("commission-detector"), &algorithm.curves))
                 table {
-                    tr { th { "Score" } th { "Weight" } }
-                    @for (score, weight) in &algorithm.calibration { tr { td { (score) } td { (format!("{weight:+.1} points")) } } }
+                    tr { th { (text(detail!("commission-score"))) } th { (text(detail!("commission-weight"))) } }
+                    @for (score, weight) in &algorithm.calibration { tr { td { (number(Value::number(score))) } td { (text(detail!("commission-points", value = Value::signed(weight, 1)))) } } }
                 }
             }
         }
@@ -187,19 +222,19 @@ fn examples_section(examples: &[Example]) -> Markup {
     };
     html! {
         @if !examples.is_empty() {
-            h2 { "Examples" }
-            p { "The median detection and the median miss of each shape, without scans that are held at any threshold; then recorded scans. Dashed blue: the projected threat. Orange: the model's marks." }
+            h2 { (text(detail!("commission-examples"))) }
+            p { (text(detail!("commission-examples-about"))) }
             .scans {
                 @for example in examples {
                     figure {
                         .scan {
-                            img src={ "data:image/jpeg;base64," (STANDARD.encode(&example.jpeg)) } alt={ "X-ray image of " (example.name) };
+                            img src={ "data:image/jpeg;base64," (STANDARD.encode(&example.jpeg)) } alt=(example.name);
                             svg viewBox={ "0 0 " (example.size.0) " " (example.size.1) } preserveAspectRatio="none" aria-hidden="true" {
                                 @for mark in &example.marks { (rect("mark", *mark)) }
                                 @if let Some(threat) = example.threat { (rect("threat", threat)) }
                             }
                         }
-                        figcaption { b { (example.caption) } ". " (example.name) }
+                        figcaption { b { (text(example.facts.clone())) } ". " (example.name) }
                     }
                 }
             }
@@ -209,19 +244,16 @@ fn examples_section(examples: &[Example]) -> Markup {
 
 fn goods_match_section(goods: &GoodsMatch) -> Markup {
     let rows = [
-        ("Compliant scans that could be checked", goods.checked),
-        ("Of those, doubted (false positives)", goods.false_positives),
-        ("Swapped headings noticed", goods.swaps_noticed),
-        ("Swapped headings held by the policy", goods.swaps_held),
+        (detail!("commission-goods-checked"), goods.checked),
+        (detail!("commission-goods-doubted"), goods.false_positives),
+        (detail!("commission-goods-noticed"), goods.swaps_noticed),
+        (detail!("commission-goods-held"), goods.swaps_held),
     ];
     html! {
-        h2 { "Does the image match the declared goods?" }
+        h2 { (text(detail!("commission-goods"))) }
         .beside {
-            p {
-                "Compliant scans were judged again with another HS heading declared. The model checks only the headings that it "
-                "has seen in several shipments: " (goods.headings.join(", ")) "."
-            }
-            (rates_table("Measure", rows.iter().filter_map(|(name, rate)| Some((*name, (*rate)?)))))
+            p { (text(detail!("commission-goods-about", headings = goods.headings.join(", ")))) }
+            (rates_table(detail!("commission-measure"), rows.into_iter().filter_map(|(name, rate)| Some((name, rate?)))))
         }
     }
 }
@@ -231,43 +263,45 @@ fn radiation_section(portal: &PortalReport) -> Markup {
     let strengths = nuclides.first().copied().unwrap_or_default();
     let x_position = |index: usize| index as f64 / strengths.len().saturating_sub(1).max(1) as f64;
     let lines = nuclides.iter().map(|series| Line {
-        name: series[0].nuclide.clone(),
+        name: html! { (series[0].nuclide) },
         points: series
             .iter()
             .enumerate()
             .map(|(index, injection)| (x_position(index), injection.held.share.value))
             .collect(),
     });
+    let (x, y) = (detail!("commission-axis-strength"), detail!("commission-axis-passes"));
     let chart = Chart {
-        x_label: "peak count rate of the source, over that of the pass",
-        y_label: "passes held",
+        title: text(detail!("commission-chart", x, y)),
+        x_label: text(x),
+        y_label: text(y),
         ticks: strengths
             .iter()
             .enumerate()
-            .map(|(index, injection)| (x_position(index), injection.strength.to_string()))
+            .map(|(index, injection)| (x_position(index), number(Value::number(injection.strength))))
             .collect(),
         marker: None,
         lines: lines.collect(),
     };
     html! {
-        h2 { "Radiation portal" }
-        p { "Point sources behind 1 cm of steel were injected into quiet passes. Commissioning measures the portal, and never changes a nuclear threshold." }
+        h2 { (text(detail!("commission-portal"))) }
+        p { (text(detail!("commission-portal-about"))) }
         .beside {
             @if !nuclides.is_empty() { (chart.svg()) }
             div {
                 table {
-                    tr { th { "Strength" } @for series in &nuclides { th { (series[0].nuclide) } } }
+                    tr { th { (text(detail!("commission-strength"))) } @for series in &nuclides { th { (series[0].nuclide) } } }
                     @for (index, strength) in strengths.iter().enumerate() {
                         tr {
-                            td { (strength.strength) }
+                            td { (number(Value::number(strength.strength))) }
                             @for Rate { count, of: total, share: estimate }
                                 in nuclides.iter().filter_map(|series| Some(series.get(index)?.held)) {
-                                td { (count) "/" (total) br; small { (format_interval(estimate.low, estimate.high)) } }
+                                td { (count) "/" (total) br; small { (text(interval(estimate.low, estimate.high))) } }
                             }
                         }
                     }
                 }
-                @if !portal.by_portal.is_empty() { (group_rates_table("Compliant passes held, by portal", &portal.by_portal)) }
+                @if !portal.by_portal.is_empty() { (group_rates_table(detail!("commission-by-portal"), &portal.by_portal)) }
             }
         }
     }
@@ -276,34 +310,35 @@ fn radiation_section(portal: &PortalReport) -> Markup {
 fn more_data_section(report: &Report) -> Markup {
     let more_data = &report.more_data;
     html! {
-        h2 { "What more data would bring" }
-        (bullet_list(&more_data.advice))
+        h2 { (text(detail!("commission-more-data"))) }
+        (bullet_list(&report.facts.advice))
         .beside {
             @if !more_data.intervals.is_empty() {
                 table {
-                    tr { th { "Compliant shipments" } th { "Interval of a " (percent(report.hold_rate_requested)) " hold rate" } }
-                    @for row in &more_data.intervals { tr { td { (row.shipments) } td { (format_interval(row.low, row.high)) } } }
+                    tr { th { (text(detail!("commission-shipments"))) } th { (text(detail!("commission-forecast", requested = percent_value(report.hold_rate_requested)))) } }
+                    @for row in &more_data.intervals { tr { td { (row.shipments) } td { (text(interval(row.low, row.high))) } } }
                 }
             }
-            @if !more_data.learning_curve.is_empty() { (group_rates_table("Threats held, if trained on", &more_data.learning_curve)) }
+            @if !more_data.learning_curve.is_empty() { (group_rates_table(detail!("commission-learning-curve"), &more_data.learning_curve)) }
         }
     }
 }
 
 fn policy_section(report: &Report) -> Markup {
-    let format_pair = |[review, exam]: [f64; 2]| format!("{review:.1} / {exam:.1}");
+    let format_pair =
+        |[review, exam]: [f64; 2]| html! { (number(Value::fixed(review, 1))) " / " (number(Value::fixed(exam, 1))) };
     html! {
-        h2 { "The policy" }
+        h2 { (text(detail!("commission-policy"))) }
         .beside {
             div {
-                (bullet_list(&report.changes))
-                p.note { "Seed " (report.seed) ". Digest " code { (report.policy_digest) } }
+                (bullet_list(&report.facts.changes))
+                p.note { (text(detail!("commission-seed", seed = report.seed))) " " code { (report.policy_digest) } }
             }
             table {
-                tr { th { "Review / exam, points above the prior" } th { "Base" } th { "Now" } }
+                tr { th { (text(detail!("commission-thresholds"))) } th { (text(detail!("commission-base"))) } th { (text(detail!("commission-now"))) } }
                 @for threshold in &report.thresholds {
                     tr {
-                        td { (threshold.family) }
+                        td { (text(keyword(&threshold.family))) }
                         td { (format_pair(threshold.before)) }
                         td { (format_pair(threshold.after)) }
                     }
@@ -314,39 +349,44 @@ fn policy_section(report: &Report) -> Markup {
 }
 
 fn files_section(data: &DataSummary) -> Markup {
-    let describe_errors =
-        |files: &[UnreadableFile]| Vec::from_iter(files.iter().map(|entry| format!("{}: {}", entry.file, entry.error)));
+    let describe_errors = |files: &[UnreadableFile]| {
+        Vec::from_iter(
+            files
+                .iter()
+                .map(|entry| Detail::verbatim(format!("{}: {}", entry.file, entry.error))),
+        )
+    };
     let describe_duplicates = |files: &[DuplicateFile]| {
         Vec::from_iter(
             files
                 .iter()
-                .map(|entry| format!("{}: the same as {}", entry.file, entry.of)),
+                .map(|entry| detail!("commission-files-same", file = entry.file, original = entry.of)),
         )
     };
     let groups = [
-        ("Unreadable, excluded from all rates", describe_errors(&data.unreadable)),
-        ("Duplicates, counted once", describe_duplicates(&data.duplicates)),
         (
-            "Near-duplicates, counted as one shipment",
-            describe_duplicates(&data.look_alike),
+            detail!("commission-files-unreadable"),
+            describe_errors(&data.unreadable),
         ),
         (
-            "Evaluated, but unsuitable for training",
-            describe_errors(&data.untrained),
+            detail!("commission-files-duplicates"),
+            describe_duplicates(&data.duplicates),
         ),
+        (detail!("commission-files-alike"), describe_duplicates(&data.look_alike)),
+        (detail!("commission-files-untrained"), describe_errors(&data.untrained)),
         (
-            "Unused: not in the labels, or a declaration or background without a matching reading",
-            data.unused.clone(),
+            detail!("commission-files-unused"),
+            Vec::from_iter(data.unused.iter().map(|file| Detail::verbatim(file.as_str()))),
         ),
     ];
     html! {
-        h2 { "Files" }
-        @if groups.iter().all(|(_, lines)| lines.is_empty()) { p { "All were read and used." } }
+        h2 { (text(detail!("commission-files"))) }
+        @if groups.iter().all(|(_, lines)| lines.is_empty()) { p { (text(detail!("commission-files-used"))) } }
         @for (title, lines) in groups.iter().filter(|(_, lines)| !lines.is_empty()) {
             details open[lines.len() <= 20] {
-                summary { (title) " (" (lines.len()) ")" }
+                summary { (text(title.clone())) " (" (lines.len()) ")" }
                 (bullet_list(&lines[..lines.len().min(MAX_LISTED_FILES)]))
-                @if lines.len() > MAX_LISTED_FILES { p { "report.json lists all of them." } }
+                @if lines.len() > MAX_LISTED_FILES { p { (text(detail!("commission-files-more"))) } }
             }
         }
     }
@@ -361,38 +401,41 @@ fn detection_chart(curves: &[Curve], requested_hold_rate: f64) -> Markup {
             .windows(2)
             .flat_map(|pair| [pair[0].hold_rate, pair[1].hold_rate].map(|rate| (rate.sqrt(), pair[0].detection)));
         Line {
-            name: curve.name.clone(),
+            name: text(keyword(&curve.name)),
             points: steps.collect(),
         }
     };
-    let ticks = [0, 1, 5, 10, 25, 50, 100].map(|percent| ((f64::from(percent) / 100.0).sqrt(), format!("{percent} %")));
+    let ticks =
+        [0, 1, 5, 10, 25, 50, 100].map(|percent| ((f64::from(percent) / 100.0).sqrt(), html! { (percent) " %" }));
+    let (x, y) = (detail!("commission-axis-held"), detail!("commission-axis-threats"));
     let chart = Chart {
-        x_label: "compliant containers held",
-        y_label: "projected threats held",
+        title: text(detail!("commission-chart", x, y)),
+        x_label: text(x),
+        y_label: text(y),
         ticks: ticks.to_vec(),
-        marker: Some((requested_hold_rate.sqrt(), "requested")),
+        marker: Some((requested_hold_rate.sqrt(), text(detail!("commission-requested")))),
         lines: curves.iter().map(line).collect(),
     };
     chart.svg()
 }
 
-fn curve_rates_table(title: &str, curves: &[Curve]) -> Markup {
-    rates_table(title, curves.iter().map(|curve| (curve.name.as_str(), curve.held)))
+fn curve_rates_table(title: Detail, curves: &[Curve]) -> Markup {
+    rates_table(title, curves.iter().map(|curve| (keyword(&curve.name), curve.held)))
 }
 
-fn group_rates_table(title: &str, groups: &[GroupRate]) -> Markup {
-    rates_table(title, groups.iter().map(|group| (group.name.as_str(), group.held)))
+fn group_rates_table(title: Detail, groups: &[GroupRate]) -> Markup {
+    rates_table(title, groups.iter().map(|group| (group.facts.clone(), group.held)))
 }
 
-fn rates_table<'a>(title: &str, rows: impl Iterator<Item = (&'a str, Rate)>) -> Markup {
+fn rates_table(title: Detail, rows: impl Iterator<Item = (Detail, Rate)>) -> Markup {
     html! {
         table {
-            tr { th { (title) } th { "Rate" } th { "Interval" } th { "Count" } }
+            tr { th { (text(title)) } th { (text(detail!("commission-rate"))) } th { (text(detail!("commission-interval-heading"))) } th { (text(detail!("commission-count"))) } }
             @for (name, Rate { count, of: total, share: estimate }) in rows {
                 tr {
-                    td { (name) }
-                    td { (percent(estimate.value)) }
-                    td { (format_interval(estimate.low, estimate.high)) }
+                    td { (text(name)) }
+                    td { (text(percent(estimate.value))) }
+                    td { (text(interval(estimate.low, estimate.high))) }
                     td { (count) "/" (total) }
                 }
             }
@@ -400,6 +443,6 @@ fn rates_table<'a>(title: &str, rows: impl Iterator<Item = (&'a str, Rate)>) -> 
     }
 }
 
-fn bullet_list(lines: &[String]) -> Markup {
-    html! { ul { @for line in lines { li { (line) } } } }
+fn bullet_list(lines: &[Detail]) -> Markup {
+    html! { ul { @for line in lines { li { (text(line.clone())) } } } }
 }

@@ -1,7 +1,8 @@
-//! Formats the commissioning result for the terminal. The HTML report shares some of these helpers.
+//! Formats the commissioning result for the terminal.
 
 use std::path::Path;
 
+use portcullis_domain::detail::Detail;
 use portcullis_learning::commission::percent;
 use portcullis_learning::commission::report::{DataSummary, Report};
 use portcullis_learning::recorded::Rate;
@@ -47,7 +48,7 @@ pub(super) fn render_summary(report: &Report, output_dir: &Path, layout: Layout)
     ];
     let others = other_rates(report)
         .into_iter()
-        .map(|(name, rate)| Row::new(name, rate, None));
+        .map(|(name, rate)| Row::new(Detail::verbatim(name), rate, None));
     let rows = comparisons
         .into_iter()
         .flatten()
@@ -60,7 +61,7 @@ pub(super) fn render_summary(report: &Report, output_dir: &Path, layout: Layout)
             } = rate;
             let count = format!("{count}/{total}");
             vec![
-                name,
+                name.to_string(),
                 percent(estimate.value),
                 format_interval(estimate.low, estimate.high),
                 count,
@@ -142,7 +143,7 @@ fn other_rates(report: &Report) -> Vec<(String, Rate)> {
 }
 
 /// Summarizes the input data on one line.
-pub(super) fn describe_data(data: &DataSummary) -> String {
+fn describe_data(data: &DataSummary) -> String {
     let counts = [
         (data.honest_passes, "compliant portal pass", "compliant portal passes"),
         (data.declared, "declaration", "declarations"),
@@ -180,7 +181,7 @@ fn pluralize(count: usize, singular: &str, plural: &str) -> String {
     format!("{count} {}", if count == 1 { singular } else { plural })
 }
 
-pub(super) fn format_interval(low: f64, high: f64) -> String {
+fn format_interval(low: f64, high: f64) -> String {
     format!("{} to {}", percent(low).trim_end_matches(" %"), percent(high))
 }
 

@@ -22,7 +22,7 @@ macro_rules! embedded {
 }
 
 static ENGLISH: LazyLock<Catalogue> = embedded!("en":
-    "bills", "checks", "control", "detectors", "devices", "documents", "goods", "indicators", "lists", "mail", "manifests", "matches",
+    "bills", "checks", "commission", "control", "detectors", "devices", "documents", "goods", "indicators", "lists", "mail", "manifests", "matches",
     "node", "passes", "releases", "tables", "vehicles", "visits"
 );
 pub(super) static LEGACY: LazyLock<Catalogue> =
