@@ -200,7 +200,7 @@ fn render_alarm(frame: &Frame, alarm: &pb::Alarm, instruction: Option<&str>) -> 
                     @if let Some(cleared_at) = alarm.returned_at_ms { " – " (time(cleared_at, now)) }
                 }
             }
-            @if kind != "node" && !title.contains(&detail) && (alarm.times > 1 || crate::detail::translate_latest_cause(alarm).is_none()) { p.m lang="en" { (detail) } }
+            @if kind != "node" && !title.contains(&detail) && (alarm.times > 1 || crate::detail::translate_latest_cause(alarm).is_none()) { p.m lang=[alarm.facts.as_ref().and_then(crate::detail::translate).is_none().then_some("en")] { (detail) } }
             p {
                 (remedy(alarm))
                 @if !is_for_bill && matches!(kind, "radiation" | "exit" | "late" | "alone" | "transit" | "manifest" | "storage" | "scan") { " " a href=(format!("/log?find={subject_id}")) { (say!("open-the-case")) " " (container_number(subject_id)) } }

@@ -86,10 +86,10 @@ fn has_technical_argument(detail: &pb::Detail) -> bool {
     })
 }
 
-/// Returns all causes of an alarm in English.
+/// Returns all causes of an alarm, in English if they have no translation.
 pub(crate) fn all_causes(alarm: &pb::Alarm) -> String {
-    match alarm.facts {
-        Some(_) => alarm.detail.clone(),
+    match &alarm.facts {
+        Some(facts) => translate(facts).unwrap_or_else(|| alarm.detail.clone()),
         None => legacy::readable_alarm_detail(&alarm.detail),
     }
 }

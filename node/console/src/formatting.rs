@@ -351,6 +351,17 @@ pub(crate) fn person_name(name: &str) -> &str {
     name.strip_prefix("person/").unwrap_or(name)
 }
 
+/// Returns who caused an event, such as "person/ana via console".
+pub(crate) fn actor_text(event: &pb::Event) -> String {
+    let Some(actor) = &event.actor else {
+        return String::new();
+    };
+    match &actor.actor {
+        Some(pb::actor::Actor::External(caller)) => say!("actor-via", who = &caller.principal, source = &caller.source),
+        _ => actor.text.clone(),
+    }
+}
+
 /// Summarises the first few finds on one line. Each find is a tuple of goods, quantity in thousandths, and unit.
 pub(crate) fn summarize_finds<'a>(finds: impl ExactSizeIterator<Item = (&'a str, Option<u64>, &'a str)>) -> String {
     const MAX_SHOWN: usize = 3;

@@ -6,13 +6,15 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::event::Details;
 
 use crate::api_client::ApiClient;
-use crate::formatting::{capitalize, event_label, full_timestamp, hex, person_name, ruling_label, source_display_name};
+use crate::formatting::{
+    actor_text, capitalize, event_label, full_timestamp, hex, person_name, ruling_label, source_display_name,
+};
 use crate::frame::Frame;
 use crate::language::say;
 use crate::{decision, selection};
 
-pub(crate) fn actor_name(event: &pb::Event) -> &str {
-    event.actor.as_ref().map_or("", |actor| person_name(&actor.text))
+pub(crate) fn actor_name(event: &pb::Event) -> String {
+    person_name(&actor_text(event)).to_owned()
 }
 
 /// Returns the stated reason if the event is an officer's action other than a ruling.
@@ -66,7 +68,8 @@ pub(crate) fn referrals(case: &pb::Inspection, timeline: &[pb::Event]) -> Markup
         .adjudications
         .iter()
         .filter(|item| item.ruling() == pb::Ruling::Hold);
-    let mut officer_reasons = Vec::from_iter(holds.map(|item| (person_name(&item.by), item.reason.as_str())));
+    let mut officer_reasons =
+        Vec::from_iter(holds.map(|item| (person_name(&item.by).to_owned(), item.reason.as_str())));
     let referred = timeline
         .iter()
         .filter(|item| matches!(item.details, Some(Details::Selected(_))));
@@ -93,7 +96,7 @@ pub(crate) fn decisions(case: &pb::Inspection, timeline: &[pb::Event]) -> Markup
         let label = capitalize(&ruling_label(item.ruling()));
         (
             item.adjudicated_at_ms,
-            person_name(&item.by),
+            person_name(&item.by).to_owned(),
             label,
             decision::translate_reason(&item.reason),
         )

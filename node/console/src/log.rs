@@ -9,7 +9,8 @@ use tonic::Status;
 use crate::api_client::ApiClient;
 use crate::form::Fields;
 use crate::formatting::{
-    container_number, day, event_label, format_number, hex, time_element, time_of_day_with_seconds, zone_name,
+    actor_text, container_number, day, event_label, format_number, hex, time_element, time_of_day_with_seconds,
+    zone_name,
 };
 use crate::frame::{Frame, View, load_error_page, refusal_page};
 use crate::language::{phrase, say};
@@ -115,7 +116,7 @@ fn entry_details(response: &pb::GetEntryResponse) -> Markup {
         h1 { (say!("entry-is", number = response.entry, event = event_label(logged))) }
         dl.facts {
             div { dt { (say!("when")) } dd { (time_element(logged.at_ms, &format!("{}, {} {}", day(logged.at_ms), time_of_day_with_seconds(logged.at_ms), zone_name(logged.at_ms)))) } }
-            div { dt { (say!("by")) } dd { (logged.actor.as_ref().map(|actor| actor.text.clone()).unwrap_or_default()) } }
+            div { dt { (say!("by")) } dd { (actor_text(logged)) } }
             @if !logged.equipment_id.is_empty() { div { dt { (say!("container")) } dd { (container_number(&logged.equipment_id)) } } }
             @for inspection in &logged.inspections { div { dt { (say!("inspection")) } dd { a href=(format!("/case/{inspection}")) { (inspection) } } } }
         }
@@ -209,7 +210,7 @@ fn table(entries: &[pb::GetEntryResponse], chosen: Option<u64>) -> Markup {
                             td { a href=(format!("/log/{}", item.entry)) { (format_number(item.entry)) } }
                             td { (time_element(logged.at_ms, &time_of_day_with_seconds(logged.at_ms))) }
                             td.why { (event_label(&logged)) }
-                            td.m.opt { (logged.actor.as_ref().map(|actor| actor.text.clone()).unwrap_or_default()) }
+                            td.m.opt { (actor_text(&logged)) }
                             td.r {
                                 @if !logged.equipment_id.is_empty() { (container_number(&logged.equipment_id)) }
                                 @else if let [inspection] = logged.inspections[..] { a href=(format!("/case/{inspection}")) { (say!("inspection")) " " (inspection) } }

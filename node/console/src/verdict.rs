@@ -357,7 +357,7 @@ pub(crate) fn finding(finding: &pb::Finding) -> Markup {
         @let detail = html! {
             span.m lang=[english_lang_tag.filter(|_| translated.is_none())] {
                 @if show_field { (finding.field) ": " }
-                    (translated.as_ref().unwrap_or(&finding.detail).replace(" dB", " points"))
+                    (translated.as_ref().unwrap_or(&finding.detail).replace(" dB", &format!(" {}", say!("unit-points"))))
             }
         };
         @if crate::detail::is_technical(finding) && !show_field { " " details { summary { (say!("show-figures")) } " " (detail) } }

@@ -42,6 +42,7 @@ mod isolation;
 mod jobs;
 mod kubernetes;
 mod lake;
+mod languages;
 mod login;
 mod machines;
 mod mail;

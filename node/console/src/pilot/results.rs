@@ -17,7 +17,7 @@ use tonic::Status;
 use crate::api_client::ApiClient;
 use crate::controls::{FormError, forbidden, redirect_with_outcome};
 use crate::form::Fields;
-use crate::formatting::{full_timestamp, person_name};
+use crate::formatting::{actor_text, full_timestamp, person_name};
 use crate::frame::{Frame, View, refusal_page, request_id_field};
 use crate::language::say;
 use crate::multipart;
@@ -61,7 +61,7 @@ pub(crate) fn case_section(frame: &Frame, case: &pb::Inspection, timeline: &[pb:
             section.rule #present-process {
                 header { h2 { (say!("pilot-result")) } }
                 @if let Some((event, outcome)) = latest {
-                    p { b { (outcome_text(outcome)) } " " span.m { (event.actor.as_ref().map_or("", |by| person_name(&by.text))) ", " (full_timestamp(event.at_ms)) } }
+                    p { b { (outcome_text(outcome)) } " " span.m { (person_name(&actor_text(event))) ", " (full_timestamp(event.at_ms)) } }
                 }
                 @if has_form {
                     form.stacked.noprint method="post" action=(format!("/case/{}/reference-result", case.number)) {

@@ -17,7 +17,7 @@ pub(super) fn fields(draft: &FormDraft) -> Markup {
     html! {
         p.s.m { (say!("builder-means")) }
         div.halves {
-            (field("goods-words", say!("builder-words"), "banana, pineapple"))
+            (field("goods-words", say!("builder-words"), &say!("builder-words-example")))
             (field("goods-codes", say!("builder-codes"), "08, 2008.20"))
             (field("origins", say!("builder-origins"), "Ecuador, CO"))
             (field("dispatch", say!("builder-dispatch"), "Panama"))

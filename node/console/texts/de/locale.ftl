@@ -6,4 +6,3 @@ number-decimal-mark = { "," }
 number-group-separator = { "." }
 date-numeric = { $day }.{ $month }.{ $year }
 detail-mail-time = { $day }.{ $month }.{ $year } { $time }
-mail-language = Sprache der Nachrichten

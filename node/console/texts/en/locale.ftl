@@ -5,7 +5,6 @@ language-capitalises-nouns = no
 number-decimal-mark = { "." }
 number-group-separator = { "," }
 date-numeric = { $year }-{ $month }-{ $day }
-mail-language = Language of the messages
 
 # The checks as the node's English headline names them. Other languages use the checks' labels.
 unchecked-identity = identity

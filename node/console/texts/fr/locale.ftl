@@ -8,4 +8,3 @@ number-decimal-mark = { "," }
 number-group-separator = { "\u202F" }
 date-numeric = { $day }/{ $month }/{ $year }
 detail-mail-time = { $day }/{ $month }/{ $year } { $time }
-mail-language = Langue des messages

@@ -1,0 +1,5 @@
+# Model-translated.
+mail-language = Idioma de los mensajes
+actor-via = { $who } a través de { $source }
+unit-points = puntos
+builder-words-example = banano, piña

@@ -1,0 +1,5 @@
+# Model-translated.
+mail-language = Langue des messages
+actor-via = { $who } via { $source }
+unit-points = points
+builder-words-example = banane, ananas
