@@ -60,8 +60,8 @@ def write(directory: Path) -> None:
 class Page(HTMLParser):
     """The texts that a user can see or hear, and the local links."""
 
-    VERBATIM = {"script", "style", "code", "pre", "kbd", "textarea"}
-    SPOKEN = {"title", "alt", "aria-label", "placeholder", "data-label"}
+    VERBATIM = ("script", "style", "code", "pre", "kbd", "textarea")
+    SPOKEN = ("title", "alt", "aria-label", "placeholder", "data-label")
 
     def __init__(self, html: str) -> None:
         super().__init__()
