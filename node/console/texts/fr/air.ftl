@@ -40,8 +40,8 @@ air-after-venting = après ventilation
 air-time = Heure de la mesure, si elle est antérieure
 air-save = Enregistrer la mesure
 air-recorded = La mesure est enregistrée.
-air-no-gas = Saisissez au moins une mesure, et un gaz pour chacune.
-air-no-number = { $gas } : saisissez la mesure et la limite de détection en chiffres, sans séparateur de milliers, par exemple 1200 ou 1,2.
+air-no-gas = Indiquez au moins une mesure, et un gaz pour chacune.
+air-no-number = { $gas } : indiquez la mesure et la limite de détection en chiffres, sans séparateur de milliers, par exemple 1200 ou 1,2.
 
 gas-acetic_acid = Acide acétique
 gas-ammonia = Ammoniac

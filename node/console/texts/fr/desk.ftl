@@ -1,0 +1,634 @@
+# Model-translated.
+
+## Forms
+
+input-not-confirmed = Non confirmé : le cluster n’a pas répondu à temps. Renvoyez le formulaire tel quel ; il ne comptera qu’une fois.
+input-no-date = « { $text } » n’est pas une date. Écrivez-la sous la forme 2026-01-31 ou 31.1.2026.
+input-period-reversed = La période se termine avant de commencer. Inversez les deux dates.
+input-reason-for-the-log = Motif (reste au journal ; ne nommez personne)
+input-not-your-role = Votre rôle n’y donne pas accès. Un administrateur peut vous attribuer un autre rôle.
+input-next-page = Page suivante
+input-choose = Choisir
+
+## Examinations
+
+exams-title = Visites
+exams-of = Visite de { $container }
+exams-waiting = { $count ->
+    [0] Aucun conteneur n’attend de visite
+    [one] Un conteneur attend une visite
+   *[other] { $count } conteneurs attendent une visite
+}
+exams-order = Les alarmes radiologiques d’abord, puis l’attente la plus longue.
+exams-terminal = Terminal
+exams-filter = Filtrer
+exams-waits-for = en attente depuis { $time }
+exams-radiation = Alarme radiologique
+exams-dangerous = Marchandises dangereuses : { $numbers }
+exams-required = Visite obligatoire
+exams-look = À regarder
+exams-where = Où chercher
+exams-no-place = Aucun scan ne désigne d’endroit précis.
+exams-analyst-marks = Les endroits que l’analyste a repérés sur l’image.
+exams-whole-load = Tout le chargement : comparez la nature et la quantité à la déclaration.
+exams-size = Taille et type
+exams-seals = Scellés
+exams-no-seal = aucun déclaré
+exams-empty = conteneur vide
+exams-packages = { $count ->
+    [one] { $count } colis
+   *[other] { $count } colis
+}
+exams-open-case = Ouvrir le dossier
+exams-decide = Trancher le dossier
+exams-back = Retour à la visite
+exams-done-recorded = Le résultat est enregistré. La mainlevée ou la saisie fait l’objet d’une décision distincte dans le dossier.
+exams-done-referred = Le conteneur est orienté en visite.
+exams-refer = Orienter en visite
+exams-again = Visiter à nouveau
+exams-not-held = Ce conteneur n’est pas retenu. Orientez-le en visite avant de le visiter.
+exams-after-scan = Le résultat pourra être enregistré une fois le conteneur scanné et retenu.
+exams-withdrawn = Le préavis d’arrivée a été retiré ; il n’y a donc pas de conteneur à visiter.
+exams-closed = Le séjour a été clos sans mainlevée. Une visite encore due s’applique au séjour suivant.
+exams-result-title = Enregistrer le résultat
+exams-method = Méthode
+exams-tailgate = Ouverture des portes
+exams-partial = Dépotage partiel
+exams-full = Dépotage complet
+exams-dog = Chien détecteur
+exams-sampling = Échantillons pour le laboratoire
+exams-result = Résultat
+exams-nothing-found = Aucune découverte
+exams-found = Découverte faite
+exams-new-seal = Nouveau scellé
+exams-minutes = Durée en minutes
+exams-time-if-earlier = Heure de la visite, si elle est antérieure
+exams-time-if-changed = Heure de la visite, si elle a été mal enregistrée
+exams-notes-label = Notes (les noms de personnes ne vont qu’ici)
+exams-notes = Notes
+exams-record = Enregistrer le résultat
+exams-recording-means = Le résultat est inscrit au journal à votre nom et peut être rectifié ensuite. Il ne vaut ni mainlevée ni saisie du conteneur.
+exams-correct = Rectifier le compte rendu
+exams-correction-reason = Motif de la rectification
+exams-record-correction = Enregistrer la rectification
+exams-records = Compte rendu de visite
+exams-replaced = Remplacé par une rectification
+exams-correction = Rectification
+exams-examined = Visité
+exams-recorded = Enregistré
+exams-no-method = Choisissez la méthode de visite.
+exams-no-result = Indiquez s’il y a eu une découverte.
+exams-no-time = L’heure de la visite est illisible. Indiquez une date et une heure, ou laissez le champ vide.
+exams-no-minutes = Indiquez la durée en minutes entières.
+exams-finds-contradict = Vous avez choisi « Aucune découverte », mais une découverte est renseignée. Videz ses champs, ou choisissez « Découverte faite ».
+exams-finds-missing = Vous avez choisi « Découverte faite ». Décrivez au moins une découverte.
+find-number = Découverte { $number }
+find-add = Ajouter une découverte
+find-category = Catégorie
+find-goods = Marchandises
+find-quantity = Quantité
+find-unit = Unité, p. ex. kg
+find-value = Valeur estimée
+find-currency = Devise, p. ex. EUR
+find-place = Cachette
+find-incomplete = Découverte { $number } : choisissez une catégorie et désignez les marchandises.
+find-quantity-and-unit = Découverte { $number } : indiquez la quantité et l’unité, ou aucune des deux.
+find-value-and-currency = Découverte { $number } : indiquez la valeur et un code de devise à trois lettres, ou aucun des deux.
+find-no-number = Découverte { $number } : « { $text } » n’est pas un nombre utilisable. Utilisez des chiffres, un point décimal et au plus { $places } décimales.
+photo-title = Photos
+photo-number = Photo { $number } de la visite
+photo-choose = Prendre ou choisir des photos
+photo-upload = Téléverser
+photo-limits = JPEG, PNG ou WebP, jusqu’à 16 Mio chacune
+photo-sending = Téléversement en cours
+photo-stored = Les photos sont enregistrées.
+photo-connection-lost = Le téléversement n’a pas été confirmé. Vérifiez la connexion, puis appuyez sur Téléverser pour réessayer.
+photo-not-stored = Échec du téléversement
+photo-some-stored = { $count ->
+    [0] Aucune photo n’a été enregistrée.
+    [one] La première photo a été enregistrée.
+   *[other] Les { $count } premières photos ont été enregistrées.
+}
+photo-erased = Cette photo a été effacée.
+photo-upload-too-large = Le téléversement dépasse 32 Mio. Envoyez moins de photos à la fois, ou des photos plus petites.
+photo-too-slow = Le téléversement a été interrompu. Vérifiez votre connexion et réessayez.
+photo-too-large = { $name } dépasse 16 Mio. Réduisez sa taille.
+photo-other-format = { $name } n’est pas un fichier JPEG, PNG ou WebP. Convertissez-le, ou réglez l’appareil photo sur JPEG.
+photo-incomplete = Le téléversement est arrivé incomplet. Renvoyez-le.
+photo-too-many = Un dossier peut contenir 64 photos au plus. Choisissez-en moins.
+photo-none-chosen = Choisissez au moins une photo.
+
+## Targeting
+
+targeting-title = Ciblage
+holds-tab = Blocages et quota
+holds-title = Conteneurs et connaissements bloqués
+holds-none = Rien n’est bloqué.
+holds-new = Bloquer un conteneur
+holds-container = Conteneur
+holds-or-bill = Ou connaissement
+holds-agency = Autorité
+holds-new-bill = Bloquer ce connaissement
+holds-one-target = Indiquez soit un conteneur, soit un connaissement.
+holds-reason = Renseignement ou autre motif
+holds-place = Poser le blocage
+holds-means = Possible même avant le préavis d’arrivée. Rien de ce que couvre le blocage n’obtient la mainlevée tant que deux personnes de l’autorité qui l’a posé ne l’ont pas levé. Seul un blocage douanier visant un conteneur ordonne aussi un scan.
+holds-done = Le conteneur est bloqué.
+holds-done-early = Le blocage est posé. Aucun conteneur de ce numéro n’a encore de préavis d’arrivée : vérifiez le numéro ; le connaissement a son propre champ. Le blocage s’appliquera à l’arrivée du conteneur.
+holds-not-announced = n’a pas encore de préavis d’arrivée
+holds-lift = Lever le blocage
+holds-request-lifting = Demander la levée du blocage
+holds-lifting-requested = { $who } a demandé la levée de ce blocage ; un second agent doit l’approuver.
+approvals-title = En attente d’un second agent
+approvals-lift = Lever le blocage
+approvals-dismiss = Écarter une correspondance sur une liste de surveillance
+approvals-waive = Dispenser des contrôles
+approvals-reverse = Annuler la saisie
+approvals-expires = expire dans { $time }
+approvals-own = Cette demande est la vôtre. Un autre agent doit l’approuver.
+approvals-review-hit = Vérifier la correspondance
+approvals-approve = Approuver
+approvals-reject = Rejeter
+approvals-retract = Retirer ma demande
+approvals-done-rejected = La demande est rejetée. La mesure qu’elle visait à lever reste en vigueur.
+approvals-done-requested = La demande est inscrite au journal. Rien ne change tant qu’un second agent ne l’a pas approuvée.
+approvals-done = Demande approuvée. Un conteneur retenu pour visite ou pour vérification attend toujours une décision dans son dossier.
+approvals-unknown = Cette action est inconnue. Rechargez la page.
+budget-title = Quota de scans du jour
+budget-none = La politique « { $policy } » n’a pas de quota : chaque conteneur est scanné.
+budget-used = Scans utilisés jusqu’ici : { $used } sur { $budget }
+budget-exceeded = Les sélections obligatoires dépassent à elles seules le quota.
+budget-today = Aujourd’hui
+budget-yesterday = Hier
+budget-containers = Conteneurs
+budget-allowed = Quota
+budget-tied = Tirés au sort à risque égal
+budget-risk = Sélectionnés selon le risque
+budget-random = Échantillon aléatoire
+budget-mandatory = Obligatoires, en plus
+budget-means = La politique « { $policy } » scanne { $share } des conteneurs, y compris une part aléatoire de { $random }. Les jours sont en UTC.
+ground-hold = Blocage posé par { $who } :
+ground-earlier-hold = Un agent l’avait bloqué.
+ground-rule = La règle { $name } s’applique.
+ground-rule-unknown = La règle { $name } manque de données pour conclure.
+ground-list = Correspondance sur la liste de surveillance { $name }.
+ground-not-checked = Non comparé à la liste du partenaire { $name }.
+ground-unscreened = Les listes de surveillance n’ont pas pu être consultées.
+ground-list-dismissed = Une correspondance sur la liste de surveillance { $name } a été écartée.
+ground-random = Sélectionné pour l’échantillon aléatoire.
+indicator-weight = +{ $points } points. Source : { $source }.
+indicators-assumed = Ces indicateurs ne servent qu’à classer les conteneurs en vue d’un scan. Leurs poids sont des hypothèses : ils ne reposent sur aucun résultat de visite.
+ground-tie = Tiré au sort parmi des conteneurs de même risque, pour compléter le quota de scans.
+ground-risk = Sélectionné en raison du risque de sa déclaration.
+ground-order = Figure sur une liste d’ordres de scan.
+ground-referral = Orienté par un agent.
+rules-tab = Règles
+rules-current = Règles en cours
+rules-all = Toutes les règles
+rules-show-ended = Afficher aussi les règles terminées
+rules-hide-ended = Masquer les règles terminées
+rules-none = Il n’y a aucune règle.
+rules-active = Active
+rules-scheduled = Programmée
+rules-expired = Expirée
+rules-retired = Retirée
+rules-results = Ciblés : { $hits }, visités : { $examined }, avec découverte : { $finds }
+rules-action = Contrôle
+rules-scan = Scan
+rules-examination = Visite
+rules-document-check = Contrôle documentaire
+rules-reason = Motif
+rules-instructions = Instructions
+rules-instructions-label = Instructions pour l’agent (facultatif)
+rules-owner = Responsable
+rules-from = Du
+rules-until = Au
+rules-retire = Retirer
+rules-retire-rule = Retirer la règle
+rules-new = Nouvelle règle
+rules-try = Essayer une règle
+builder-means = Renseignez les critères à remplir tous ensemble. Séparez les variantes par des virgules.
+builder-words = La désignation contient
+builder-codes = Le code SH commence par
+builder-origins = Pays d’origine
+builder-dispatch = Pays de provenance
+builder-ports = Port de chargement (LOCODE-ONU)
+builder-vessels = Le nom du navire contient
+builder-least = Cargaison d’au moins (kg entiers)
+builder-most = Cargaison d’au plus (kg entiers)
+builder-owners = Propriétaire du conteneur (quatre lettres)
+builder-traders = Cibler un opérateur par son nom
+builder-placeholder = Le test rétrospectif la rédige à partir des champs ci-dessus. Vous pouvez aussi l’écrire vous-même.
+builder-invalid = { $field } : « { $text } » n’a pas ce format.
+builder-masses-reversed = La masse minimale dépasse la masse maximale.
+builder-empty = Renseignez au moins un champ, ou écrivez une condition.
+builder-edited = Les champs et la condition ont tous deux changé. Videz la condition pour la rédiger à partir des champs, ou annulez la modification des champs.
+builder-check-first = La règle n’est pas encore ajoutée. Vérifiez sa nouvelle condition et le test rétrospectif, puis ajoutez-la.
+condition-code = En code
+condition-and = et
+condition-or = ou
+condition-not = non [{ $condition }]
+condition-text = « { $text } »
+condition-goods = pour { $how ->
+    [all] chaque
+   *[exists] au moins un
+} article [{ $condition }]
+condition-comparison = { $field } { $how ->
+    [not] n’est pas
+    [least] vaut au moins
+    [most] vaut au plus
+    [above] dépasse
+    [below] vaut moins de
+    [among] figure parmi
+    [contains] contient
+    [startsWith] commence par
+    [endsWith] se termine par
+   *[is] est
+} { $value }
+condition-field-number = numéro du conteneur
+condition-field-owner = propriétaire du conteneur
+condition-field-terminal = terminal
+condition-field-size_type = taille et type
+condition-field-empty = déclaré vide
+condition-field-dispatch_country = pays de provenance
+condition-field-gross_kg = masse de la cargaison en kg
+condition-field-tare_kg = tare en kg
+condition-field-direction = flux
+condition-field-vessel = nom du navire
+condition-field-vessel_id = numéro OMI ou indicatif d’appel
+condition-field-voyage = voyage
+condition-field-loading_port = port de chargement
+condition-field-discharge_port = port de déchargement
+condition-field-item-hs_code = code SH
+condition-field-item-description = désignation
+condition-field-item-origin = origine
+condition-field-item-gross_kg = masse brute en kg
+condition-field-item-words = mots de la désignation
+condition-field-item-net_kg = masse nette en kg
+condition-field-item-packages = nombre de colis
+condition-field-item-value = valeur
+condition-field-item-currency = devise
+condition-field-item-un_number = numéro ONU
+condition-field-count-goods = nombre d’articles
+condition-field-count-seals = nombre de scellés
+condition-field-count-bills = nombre de connaissements
+traders-title = Cibler des opérateurs
+traders-names = Noms, un par ligne
+traders-list = Nom de la nouvelle liste de surveillance (reste au journal)
+traders-add = Créer la liste de surveillance
+traders-means = Les règles ne peuvent nommer personne : les opérateurs vont donc sur une liste de surveillance, qui repère aussi les orthographes voisines. Une correspondance arrête le conteneur jusqu’à ce que deux agents l’écartent. Au bout d’un an, la liste déclenche une alarme pour être révisée.
+traders-list-exists = La liste de surveillance { $name } existe déjà. Choisissez un autre nom.
+traders-done = La liste de surveillance est créée.
+traders-done-removed = La liste de surveillance est supprimée.
+traders-remove = Supprimer { $name }
+traders-remove-list = Supprimer la liste
+traders-remove-means = Plus aucun conteneur ne sera comparé à cette liste.
+rules-condition = Condition en CEL (reste au journal ; ne nommez personne)
+rules-examples = Exemples
+rules-fields = Cette commande liste tous les champs :
+rules-who-adds = Les analystes et les agents principaux peuvent ajouter des règles.
+rules-name = Nom, sans espaces
+rules-unknown = Si les données manquent dans une déclaration
+rules-unknown-ignore = Ne pas sélectionner le conteneur
+rules-options = Validité, responsable et capteurs
+rules-first-day = Premier jour
+rules-last-day = Dernier jour
+rules-sensors = Capteurs supplémentaires
+rules-add = Ajouter la règle
+rules-adding-means = Faites d’abord un test rétrospectif. Une nouvelle règle sélectionne aussi les conteneurs qui ont obtenu la mainlevée mais sont encore au port, et son retrait n’annule pas ces sélections.
+rules-done-added = La règle est ajoutée.
+rules-done-retired = La règle est retirée. Ses sélections restent en vigueur.
+backtest-title = Test rétrospectif
+backtest-run = Lancer le test rétrospectif
+backtest-since = Début du test (facultatif)
+backtest-until = Fin du test (facultatif)
+backtest-summary = Dossiers ciblés par la règle : { $matched } sur { $count }.
+backtest-partial = Seuls les dossiers les plus récents sont couverts. Choisissez une période plus courte, ou lancez « portcullis rule test » pour les couvrir tous.
+backtest-unknown = Dossiers sans résultat : { $count }.
+backtest-inspections = Dossiers
+backtest-matched = Ciblés
+backtest-no-result = Sans résultat
+backtest-means = Les conteneurs ayant obtenu la mainlevée n’ont pas été ouverts : les saisies sont donc un minimum de ce que la règle trouverait.
+backtest-examples = Derniers dossiers ciblés
+hits-tab = Listes de surveillance
+hits-title = Correspondances à traiter
+hits-no-lists = Aucune liste de surveillance n’est importée ; aucun conteneur n’est donc comparé à une liste.
+hits-none = Aucun conteneur au port n’a de correspondance à traiter.
+hits-of-case = Correspondance sur une liste de surveillance : comparez les deux côtés
+hits-true-match = S’il s’agit bien de la partie inscrite :
+holds-check-digit = Le chiffre de contrôle de { $text } est faux ; un caractère est sans doute mal tapé. Corrigez le numéro, ou confirmez-le ci-dessous.
+holds-no-number = { $text } n’est pas un numéro de conteneur, qui compte quatre lettres et sept chiffres. Corrigez-le, ou confirmez-le ci-dessous.
+holds-confirm = Le conteneur porte bien ce numéro
+photo-upload-first = Les photos choisies ne sont pas encore enregistrées. Téléversez-les d’abord.
+hits-means = Un nom voisin ne prouve pas l’identité : comparez l’adresse et le numéro d’immatriculation. Il faut deux agents pour écarter un faux positif.
+hits-exact = Identifiant identique
+hits-score = Score du nom : { $score } sur 100
+hits-seal = Scellé
+hits-listed = Inscrit sous
+hits-list = Liste
+hits-why = Comparaison
+hits-dismiss = Écarter comme faux positif
+hits-request-dismissal = Demander à l’écarter
+hits-dismissal-requested = { $who } a demandé à écarter cette correspondance ; un second agent doit l’approuver.
+hits-approve-dismissal = Accepter de l’écarter
+hits-check-title = Comparer à toutes les listes
+hits-check-label = Nom ou identifiant
+hits-check = Comparer
+hits-found = { $count ->
+    [0] Aucune correspondance
+    [one] Une correspondance
+   *[other] { $count } correspondances
+}
+hits-lists = Listes utilisées
+hits-import = Les listes sont importées par un agent principal ou un analyste des risques.
+hits-list-stale = Périmée
+hits-list-loading = Chargement en cours
+hits-list-unreadable = Illisible
+hits-list-facts = Entrées : { $count }. Import : { $date }, par { $who }.
+
+## Search
+
+lookup-title = Recherche
+lookup-filters = Filtres
+lookup-text = Texte
+lookup-in = Rechercher dans
+lookup-everywhere = Tout
+lookup-in-containers = Numéros de conteneur
+lookup-traders = Opérateurs
+lookup-goods = Marchandises
+lookup-code = Code de marchandise
+lookup-origin = Origine
+lookup-origin-label = Origine, p. ex. CN, VN
+lookup-vessel = Navire ou numéro OMI
+lookup-voyage = Voyage
+lookup-since = Préavisé à partir du
+lookup-until = Préavisé jusqu’au
+lookup-announced = Préavisé
+lookup-outcome = Issue
+lookup-any = Indifférent
+lookup-apply = Appliquer les filtres
+lookup-pending = En attente
+lookup-held = Retenu pour visite ou vérification
+lookup-released = Mainlevée accordée
+lookup-seized = Saisi
+lookup-withdrawn = Préavis retiré
+lookup-closed = Clos sans mainlevée
+lookup-observed = Observé seulement
+lookup-by-container = Numéros de conteneur contenant « { $text } »
+lookup-by-goods = Marchandises contenant « { $text } »
+lookup-by-code = Codes de marchandise commençant par { $text }
+lookup-by-trader = Opérateurs contenant « { $text } »
+lookup-by-freight = Connaissements et escales contenant « { $text } »
+lookup-newest = Dossiers, les plus récents d’abord
+lookup-older = Résultats plus anciens
+lookup-more-items = et { $count } de plus
+lookup-nothing = Aucun résultat.
+lookup-by-seal = Scellé « { $text } »
+lookup-by-reference = Référence de document « { $text } »
+lookup-by-find = Découvertes de « { $text } »
+lookup-by-threat = Soupçonné ou détecté : « { $text } »
+lookup-by-officer = Traité par « { $text } »
+lookup-threat = Menace ou nucléide
+country-unknown = « { $text } » n’est pas un pays connu. Indiquez son nom ou son code à deux lettres, par exemple Équateur ou EC.
+lookup-reference = Référence de document
+lookup-hint = Recherchez au moins trois caractères d’un numéro de conteneur, un numéro de dossier, un scellé, une référence de document, un connaissement, un navire, un opérateur, des marchandises, une découverte, une menace, un nucléide, un agent, un code de marchandise ou une date comme 2026-01-31.
+lookup-no-traders = Votre rôle ne permet pas de rechercher des opérateurs.
+lookup-no-name = Indiquez une partie du nom de l’opérateur.
+lookup-hold = Bloquer ce conteneur
+lookup-code-twice = Indiquez le code de marchandise soit dans le texte, soit dans un filtre.
+lookup-dates-twice = Indiquez les dates soit dans le texte, soit dans les filtres.
+lookup-too-many-dates = Indiquez une date, ou le premier et le dernier jour d’une période.
+lookup-unknown-value = Le filtre « { $field } » n’a pas de valeur « { $text } ». Choisissez-en une dans sa liste.
+trader-history = Antécédents de l’opérateur
+trader-name = Nom
+trader-visits = Conteneurs
+trader-examined = Visités
+trader-finds = Avec découverte
+trader-last = Dernier
+trader-role = Rôle
+trader-examination = Visite
+trader-not-examined = Non visité
+trader-newest = { $count ->
+    [one] Le dernier conteneur
+   *[other] Les { $count } derniers conteneurs
+}
+trader-unfiltered = Les filtres et les dates ne s’appliquent pas aux opérateurs.
+trader-incomplete = Fiches de données personnelles non parcourues, car perdues ou pas encore récupérées : { $count }.
+trader-more = D’autres opérateurs correspondent. Complétez le nom.
+trader-unknown = Aucun opérateur ne porte ce nom. Il a peut-être été effacé.
+trader-means = Les noms qui ne diffèrent que par la casse, les accents, les espaces et la ponctuation désignent le même opérateur.
+
+## Rollout
+
+rollout-title = Déploiement d’une politique
+rollout-none = La politique « { $active } » décide pour tous les conteneurs. Aucune candidate n’a encore été essayée.
+rollout-shadow-runs = « { $name } » est en essai à blanc et sert seulement à comparer. « { $active } » décide pour tous les conteneurs.
+rollout-canary-runs = En essai réel, « { $name } » décide pour { $share } des conteneurs. « { $active } » décide pour les autres.
+rollout-canary-runs-on = En essai réel, « { $name } » décide pour { $share } des conteneurs des voies { $lanes }. « { $active } » décide pour les autres.
+rollout-rolled-back-high = « { $name } » a été retirée automatiquement, car elle retenait trop de conteneurs. « { $active } » décide pour tous les conteneurs.
+rollout-rolled-back-low = « { $name } » a été retirée automatiquement, car elle retenait trop peu de conteneurs. « { $active } » décide pour tous les conteneurs.
+rollout-activated = Le dernier essai s’est conclu par l’activation de « { $name } ». « { $active } » décide pour tous les conteneurs.
+rollout-ended = L’essai de « { $name } » est terminé. « { $active } » décide pour tous les conteneurs.
+rollout-observe-only = Voies en observation seule, qui ne commandent pas la barrière : { $lanes }
+rollout-shadow-run = Essai à blanc
+rollout-canary-run = Essai réel
+rollout-active-then = Politique alors en vigueur
+rollout-compared = Conteneurs comparés
+rollout-held-by = Taux de retenue : { $name }
+rollout-disagreements = Désaccords
+rollout-nuclear = Retenues pour menace nucléaire où la candidate est moins stricte : { $count }. Vérifiez-les avant de continuer.
+rollout-nuclear-tag = Nucléaire
+rollout-started = Début
+rollout-end = Fin
+rollout-rollback = Retrait
+rollout-band = automatique si le taux de retenue sort de la plage de { $low } à { $high }
+rollout-skipped = Non comparés
+rollout-matrix = Conteneurs par recommandation. Lignes : { $active }. Colonnes : { $name }.
+rollout-stop = Arrêter l’essai
+rollout-stop-now = Arrêter maintenant
+rollout-latest-disagreements = Derniers désaccords
+rollout-agree = Les deux politiques n’ont eu aucun désaccord.
+rollout-because = Motif de la politique la plus stricte
+rollout-candidate = Candidate { $name }
+rollout-checkpoints = Conditions d’activation
+rollout-met = Remplie
+rollout-unmet = Non remplie
+rollout-optional = Facultative
+rollout-evaluated = Évaluation : conteneurs conformes retenus, { $held } sur { $honest } ; menaces retenues, { $detected } sur { $threats }
+rollout-not-evaluated = Aucune évaluation enregistrée
+rollout-shadow-time = Durée de l’essai à blanc : { $time }
+rollout-shadow-time-of = Durée de l’essai à blanc : { $time } sur { $wanted }
+rollout-shadow-count = Conteneurs en essai à blanc : { $count }
+rollout-shadow-count-of = Conteneurs en essai à blanc : { $count } sur { $wanted }
+rollout-not-approved = Aucune approbation par une seconde personne
+rollout-fairness = Contrôle d’équité : conteneurs { $count }, disparités { $disparities }
+rollout-no-fairness = Aucun contrôle d’équité
+rollout-approved-by = Approuvée par { $who }
+rollout-approve = Approuver cette politique
+rollout-approve-now = Approuver
+rollout-run-shadow = L’essayer à blanc
+rollout-start-shadow = Lancer l’essai à blanc
+rollout-run-canary = L’essayer en réel
+rollout-start-canary = Lancer l’essai réel
+rollout-share = Part des conteneurs, en %
+rollout-lanes = Voies (vide : toutes)
+rollout-low = Taux de retenue minimal, en %
+rollout-high = Taux de retenue maximal, en %
+rollout-canary-means = En essai réel, la politique décide pour de vrais conteneurs. Elle est retirée si son taux de retenue sort de cette plage.
+rollout-no-percentage = « { $field } » attend un nombre de 0 à 100.
+rollout-no-lanes = Indiquez les voies par leur numéro, par exemple 1, 2.
+rollout-outdated = Le déploiement a changé depuis l’ouverture de la page. Vérifiez-le et réessayez.
+rollout-done-started = L’essai a commencé.
+rollout-done-stopped = L’essai est arrêté.
+rollout-done-approved = Votre approbation est enregistrée.
+rollout-how-title = En ligne de commande
+rollout-how-propose = Proposer
+rollout-no-checkpoints = Ce port ne fixe aucune condition à l’entrée en vigueur d’une politique.
+
+## Reports
+
+view-reports = Rapports
+reports-kpi = Indicateurs clés
+reports-fairness = Équité
+reports-analysts = Analystes d’images
+reports-forecast = Prévisions
+reports-transparency = Transparence
+reports-compliance = Conformité
+reports-since = Premier jour
+reports-until = Dernier jour
+reports-shifts = Vacations à venir
+reports-compare = Comparer des périodes ou des voies
+reports-compare-since = Autre période : premier jour
+reports-compare-until = Autre période : dernier jour
+reports-lanes = Voies, p. ex. 1, 2
+reports-compare-lanes = Comparer aux voies
+reports-compare-sensors = Avec et sans capteurs, p. ex. quantum
+reports-download = Télécharger
+reports-unknown = Ce rapport n’existe pas.
+reports-no-shifts = Indiquez un nombre entier de vacations, au moins 1.
+reports-no-format = Le format doit être html, csv ou json.
+
+## Visits, vessel calls and bills of lading
+
+agency-customs = Douane
+agency-food-safety = Sécurité sanitaire des aliments
+agency-police = Police
+direction-import = Importation
+direction-export = Exportation
+direction-transhipment = Transbordement
+direction-on-board = Restant à bord
+call-arrives = Arrivée
+call-departs = Départ
+call-vessel-id = Numéro OMI ou indicatif d’appel
+vessels-filter = Navire ou voyage
+vessels-call = Navire et voyage
+vessels-containers = Conteneurs
+vessels-expected = Attendus
+vessels-shortlanded = Manquants
+vessels-overlanded = En excédent
+vessels-arrived = Arrivés
+vessels-without-manifest = Sans manifeste
+vessels-screening = En cours d’analyse
+vessels-selected = Sélectionnés
+vessels-held = Retenus
+vessels-released = Mainlevée accordée
+vessels-progress = Statut
+vessels-status = Statut et motif
+vessels-text = Conteneur, marchandises ou connaissement
+vessels-matching = { $count } sur { $all }
+vessels-move = Mouvement
+vessels-inbound = À l’arrivée
+vessels-outbound = Au départ
+vessels-all-containers = Inclure ceux qui sont partis
+vessels-none = Aucune escale de ce type n’a de dossier ouvert.
+vessels-truncated = Il y a d’autres escales. Indiquez un navire ou un terminal.
+vessels-means = Seuls les dossiers ouverts comptent. Un conteneur attendu n’est pas encore arrivé, et compte aussi sous son statut.
+vessels-unknown = Aucune escale ayant des dossiers ouverts ne correspond. Choisissez-en une dans la liste.
+vessels-choose = Choisissez l’une de ces escales.
+bill-holds = Blocages
+bill-in-port = Au port ou attendus
+bill-left = Sortis du port, clos ou retirés
+bill-none = Aucun.
+bill-unknown = Aucun conteneur visible pour vous ne figure sur ce connaissement. Vérifiez le numéro ; un blocage couvre aussi les conteneurs préavisés plus tard.
+bill-done-held = Le connaissement est bloqué. Cela reste sans effet sur les conteneurs déjà sortis.
+bill-related = Autres conteneurs de ses connaissements
+bill-related-incomplete = Cette liste est incomplète. Ouvrez les connaissements sous « Séjour » dans le dossier.
+visit-title = Séjour
+visit-direction = Flux
+visit-inbound = Escale d’arrivée
+visit-outbound = Escale de départ
+visit-loading-port = Port de chargement
+visit-discharge-port = Port de déchargement
+visit-bill = Connaissement
+visit-bills = Connaissements
+visit-master-bills = Connaissements principaux
+visit-house-bills = Connaissements fils
+visit-arrival = Arrivée
+visit-discharged = Déchargé
+visit-gate-in = Entrée au terminal
+visit-hold = Blocage
+visit-related-find = Découverte liée
+visit-find-reviewed = vérifiée par un agent
+visit-close = Clôturer le séjour
+visit-close-means = Uniquement pour un conteneur dont le départ ne sera pas signalé. La clôture est irréversible et ne vaut pas mainlevée. Si un conteneur sans mainlevée est arrivé, est bloqué ou a une correspondance sur une liste de surveillance, elle déclenche une alarme destinée à un second agent.
+visit-done-closed = Le séjour est clos. Ce n’est pas une mainlevée.
+visit-closed = Clos
+visit-closed-later = Le conteneur est revenu ; son départ n’a jamais été signalé.
+visit-closed-unannounced = Seul un scan l’avait ouvert, et le conteneur est sorti ou aucun document n’est arrivé.
+visit-closed-left-early = Il était déjà sorti, et cette sortie est régularisée. Aucune autre sortie n’est couverte.
+visit-closed-identified = Son scan est désormais attribué à un autre conteneur.
+visit-closed-by-officer = Par un agent.
+permit = Autorisation de transfert
+permit-issue = Autoriser un transfert
+permit-cancel = Annuler l’autorisation
+permit-means = Ce n’est pas une mainlevée. Une alarme se déclenche si la destination ne signale pas le conteneur à temps.
+permit-destination = Terminal ou site de scanner
+permit-hours = Délai d’acheminement en heures
+permit-returns = Aussi pour le retour
+permit-no-hours = Indiquez le délai d’acheminement en heures entières, de 1 à { $most }.
+permit-done = Le transfert est autorisé. Ce n’est pas une mainlevée.
+permit-done-cancelled = L’autorisation est annulée.
+permit-to = Vers { $destination }, délai d’acheminement { $time }
+permit-and-back = et retour
+permit-in-transit = En route depuis { $left }, échéance { $due }.
+permit-unused = Non utilisée ; fin de validité : { $until }.
+collector = Enleveur
+collector-passed = Contrôle d’identité satisfaisant.
+collector-failed = Échec du contrôle d’identité.
+collector-unchecked = Aucun contrôle d’identité signalé.
+collector-listed = Figure sur une liste de surveillance : { $lists }.
+collector-unscreened = Non comparé à toutes les listes de surveillance.
+collector-reported = Éléments transmis : { $roles }.
+
+waivers-tab = Dispenses de scan
+waivers-link = Scanner en panne ? Dispenser de scan
+waivers-means = Une dispense signée par deux agents accorde la mainlevée aux conteneurs qui n’attendent que leur scan, même s’ils sont encore en mer. Ils ne passent pas par la voie, ni par son portique radiologique, sauf si la politique le rend passif. Les blocages, correspondances, alarmes et soupçons demeurent. À la fin de la dispense, ses mainlevées restent acquises, sauf révocation par un agent.
+waivers-none = Aucune dispense de scan.
+waivers-new = Dispenser de scan
+waivers-terminal = Terminal
+waivers-scope = S’applique à
+waivers-scope-list = Les conteneurs listés ci-dessous
+waivers-scope-terminal = Tous les conteneurs du terminal
+waivers-containers = Numéros de conteneur (1 000 au plus)
+waivers-hours = Heures à compter de l’approbation (1 à 72)
+waivers-propose = Demander la dispense
+waivers-one-scope = Listez des numéros de conteneur, ou bien choisissez tous les conteneurs et laissez la liste vide.
+waivers-of-terminal = Dispense de scan pour tous les conteneurs de { $terminal }, { $hours } h
+waivers-of-list = Dispense de scan pour une liste de { $count } à { $terminal }, { $hours } h
+waivers-state = { $state ->
+    [proposed] Second agent requis avant
+    [active] En vigueur jusqu’à
+   *[ended] Terminée
+}
+waivers-confirmed = Approuvée par { $who }. Dispensés et encore au port : { $count }.
+waivers-end = Mettre fin maintenant
+waivers-revoke = { $state ->
+    [active] Mettre fin et révoquer les mainlevées
+   *[ended] Révoquer les mainlevées
+}
+waivers-done-ended = La dispense a pris fin.
+waivers-review = Vérifier la dispense
+waivers-record = Dispense de scan accordée par { $first } et { $second }
+alarms-together = Acquitter ensemble { $count } alarmes de ce type : { $example }
+alarms-together-submit = Acquitter les alarmes cochées
+alarms-together-partly = Acquittées : { $count }, refusées : { $refused }
