@@ -1,0 +1,50 @@
+# Model-translated.
+
+role-guard = gardien
+gatehouse-title = Guérite
+gatehouse-number = Numéro du conteneur
+gatehouse-look-up = Consulter
+gatehouse-go = PASSEZ
+gatehouse-stop = STOP
+gatehouse-wait = Attendez
+gatehouse-observing = Procédure habituelle
+gatehouse-unconfirmed = Aucune réponse à jour. Si cela persiste, vérifiez la connexion et consultez à nouveau.
+gatehouse-no-script = Sans JavaScript, cette page ne peut pas rester à jour. À { $time }, la réponse était : { $answer } L’enregistrement de la sortie refait la vérification.
+gatehouse-released = Mainlevée accordée par la douane.
+gatehouse-move = Pas de mainlevée. Transfert autorisé vers { $destination } sous contrôle douanier.
+gatehouse-not-released = Pas de mainlevée. Attendez la douane.
+gatehouse-to-lane = Pas de mainlevée. Allez au scanner de la voie { $lane }.
+gatehouse-to-scanner = Pas de mainlevée. Allez au scanner.
+gatehouse-to-examination = Pas de mainlevée. Allez à l’aire de visite.
+gatehouse-own-procedure = Ce système ne fait qu’observer. Les documents douaniers habituels font foi.
+gatehouse-own-procedure-unlisted = Ce numéro n’est pas répertorié, et ce système ne fait qu’observer. Les documents douaniers habituels font foi.
+gatehouse-own-procedure-scan = Un scan reste à faire, mais ce système ne fait qu’observer. Les documents douaniers habituels font foi.
+gatehouse-unknown = Ce numéro n’est pas répertorié ici. Vérifiez-le, puis appelez la douane.
+gatehouse-ended = Ce conteneur est déjà sorti, ou son séjour a été clos. Appelez la douane.
+gatehouse-other-visit = Cette fiche ou cette page concerne un autre séjour. Tapez le numéro inscrit sur le conteneur.
+gatehouse-check-digit = Le chiffre de contrôle est faux. Comparez chaque caractère avec le conteneur.
+gatehouse-no-number = Un numéro de conteneur compte quatre lettres et sept chiffres. Tapez-le à nouveau.
+gatehouse-no-answer = Le système ne peut pas répondre pour l’instant. Consultez à nouveau, ou appelez la douane.
+gatehouse-outcome-unknown = La réponse a été perdue. Consultez à nouveau pour savoir si une sortie a été enregistrée.
+gatehouse-record = Enregistrer la sortie
+gatehouse-record-first = Comparez le numéro avec le conteneur. Enregistrez la sortie avant d’ouvrir la barrière.
+gatehouse-recorded = Sortie enregistrée
+gatehouse-not-recorded = La réponse a changé. Cette sortie n’a pas été enregistrée.
+gatehouse-left-anyway = Il est sorti malgré tout
+gatehouse-report = Signaler la sortie à la douane
+gatehouse-reported = La sortie est enregistrée, mais elle n’était pas autorisée. Arrêtez le camion si vous le pouvez, et appelez la douane.
+gatehouse-repeated = Une sortie a déjà été enregistrée pour ce numéro. Appelez la douane.
+help-gate = Contrôler un conteneur à la guérite
+    Tapez son numéro, ou lisez sa fiche avec l’appareil photo du téléphone. Les agents impriment la fiche depuis le dossier.
+    Si l’écran affiche PASSEZ, le gardien compare le numéro, appuie sur Enregistrer la sortie, puis ouvre la barrière.
+slip-link = Fiche
+slip-title = Fiche douanière
+slip-print = Imprimer
+slip-time = Situation au
+slip-case = Dossier
+slip-code = Code QR de la page de la guérite
+slip-check = L’instruction peut changer après l’impression. Le gardien lit ce code, et seule la réponse à l’écran fait foi. Cette fiche vaut pour un seul séjour et n’est pas un bon à délivrer commercial.
+slip-signature = Nom et signature de l’agent
+slip-stamp = Cachet
+slip-no-office = Le bureau n’a pas encore de nom. Un administrateur le définit sous Personnel.
+slip-no-visit = Ce dossier n’a pas de fiche, car son séjour est terminé ou aucun document ne mentionne son conteneur.
