@@ -1,0 +1,34 @@
+# Model-translated.
+
+event-mail_configured = Paramètres de courriel modifiés
+event-mail_sent = Alarmes urgentes envoyées par courriel
+remedy-mail = Prévenez un administrateur, et surveillez les alarmes ici jusqu’au rétablissement des courriels.
+mail-title = Alarmes urgentes par courriel
+mail-about = Les messages indiquent le type, le numéro et l’heure des alarmes de priorité 1. Ils ne citent ni conteneur, ni personne, ni motif.
+mail-is-on = Les courriels sont activés
+mail-is-off = Les courriels sont désactivés
+mail-recipient = Destinataire
+mail-pending = Alarmes à envoyer
+mail-last-sent = Dernière alarme envoyée
+mail-test = Envoyer un message de test
+mail-tested = Le serveur de messagerie a accepté un message de test pour chaque destinataire. Vérifiez qu’il arrive.
+mail-test-failed = Le test a échoué. { $causes }
+mail-turn-off = Désactiver les courriels
+mail-turn-off-means = Cela supprime les paramètres. Les alarmes encore en attente ne seront pas envoyées.
+mail-turn-off-confirm = Désactiver maintenant
+mail-settings = Paramètres
+mail-recipients = Destinataires (jusqu’à 20 adresses, une par ligne)
+mail-sender = Adresse de l’expéditeur
+mail-sender-name = Nom de l’expéditeur (facultatif)
+mail-host = Serveur de messagerie
+mail-port = Port
+mail-encryption = Chiffrement
+mail-starttls = STARTTLS (en général port 587)
+mail-tls = TLS (en général port 465)
+mail-user = Nom d’utilisateur (facultatif)
+mail-password = Mot de passe
+mail-password-kept = Laissez le mot de passe vide pour garder celui qui est enregistré. Indiquez-le à nouveau si vous changez de serveur, de port, de chiffrement, d’AC ou d’utilisateur.
+mail-authorities = Certificat de l’AC au format PEM (seulement si le serveur utilise une AC privée)
+mail-console-url = Adresse de la console, pour le lien dans les messages
+mail-save = Enregistrer
+mail-saved = Enregistré. Envoyez maintenant un message de test.
