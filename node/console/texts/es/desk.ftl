@@ -1,0 +1,634 @@
+# Model-translated.
+# Examinations, targeting, search and rollout.
+
+## Forms
+
+input-not-confirmed = Sin confirmar: el clúster no respondió a tiempo. Envíe de nuevo el formulario sin cambios; solo cuenta una vez.
+input-no-date = «{ $text }» no es una fecha. Escríbala como 2026-01-31 o 31.1.2026.
+input-period-reversed = El período termina antes de empezar. Intercambie las dos fechas.
+input-reason-for-the-log = Motivo (queda en el registro; no nombre a personas)
+input-not-your-role = Su rol no tiene acceso a esto. Un administrador puede asignarle otro rol.
+input-next-page = Página siguiente
+input-choose = Elija
+
+## Examinations
+
+exams-title = Reconocimientos
+exams-of = Reconocimiento de { $container }
+exams-waiting = { $count ->
+    [0] Ningún contenedor espera reconocimiento
+    [one] Un contenedor espera reconocimiento
+   *[other] { $count } contenedores esperan reconocimiento
+}
+exams-order = Primero las alarmas de radiación; después, la espera más larga.
+exams-terminal = Terminal
+exams-filter = Filtrar
+exams-waits-for = espera desde hace { $time }
+exams-radiation = Alarma de radiación
+exams-dangerous = Mercancías peligrosas: { $numbers }
+exams-required = Reconocimiento obligatorio
+exams-look = Qué mirar
+exams-where = Dónde mirar
+exams-no-place = Ningún escaneo señala un lugar concreto.
+exams-analyst-marks = Los lugares que el analista marcó en la imagen.
+exams-whole-load = Toda la carga: compare la naturaleza y la cantidad con la declaración.
+exams-size = Tamaño y tipo
+exams-seals = Precintos
+exams-no-seal = ninguno declarado
+exams-empty = contenedor vacío
+exams-packages = { $count ->
+    [one] 1 bulto
+   *[other] { $count } bultos
+}
+exams-open-case = Abrir el caso
+exams-decide = Decidir el caso
+exams-back = Volver al reconocimiento
+exams-done-recorded = El resultado quedó registrado. El levante o la incautación es una decisión aparte en el caso.
+exams-done-referred = El contenedor quedó remitido a reconocimiento.
+exams-refer = Remitir a reconocimiento
+exams-again = Repetir el reconocimiento
+exams-not-held = Este contenedor no está retenido. Remítalo antes de hacer el reconocimiento.
+exams-after-scan = El resultado se podrá registrar cuando el contenedor esté escaneado y retenido.
+exams-withdrawn = El aviso previo se anuló, así que no hay contenedor para el reconocimiento.
+exams-closed = La estancia se cerró sin levante. Un reconocimiento pendiente se aplica a la estancia siguiente.
+exams-result-title = Registrar el resultado
+exams-method = Método
+exams-tailgate = A puertas abiertas, sin descarga
+exams-partial = Descarga parcial
+exams-full = Descarga total
+exams-dog = Perro detector
+exams-sampling = Muestras para el laboratorio
+exams-result = Resultado
+exams-nothing-found = Sin hallazgo
+exams-found = Con hallazgo
+exams-new-seal = Nuevo precinto
+exams-minutes = Duración en minutos
+exams-time-if-earlier = Hora del reconocimiento, si no es ahora
+exams-time-if-changed = Hora del reconocimiento, si se registró mal
+exams-notes-label = Notas (escriba nombres de personas solo aquí)
+exams-notes = Notas
+exams-record = Registrar resultado
+exams-recording-means = El resultado se registra a su nombre y se puede corregir después. No concede el levante ni incauta el contenedor.
+exams-correct = Corregir el acta
+exams-correction-reason = Motivo de la corrección
+exams-record-correction = Registrar corrección
+exams-records = Acta de reconocimiento
+exams-replaced = Sustituida por una corrección
+exams-correction = Corrección
+exams-examined = Realizado
+exams-recorded = Registrado
+exams-no-method = Elija el método del reconocimiento.
+exams-no-result = Indique si hubo algún hallazgo.
+exams-no-time = No se puede leer la hora del reconocimiento. Indique fecha y hora, o déjela en blanco.
+exams-no-minutes = Indique la duración como un número entero de minutos.
+exams-finds-contradict = Eligió «Sin hallazgo», pero hay un hallazgo descrito. Vacíe sus campos o elija «Con hallazgo».
+exams-finds-missing = Eligió «Con hallazgo». Describa al menos uno.
+find-number = Hallazgo { $number }
+find-add = Añadir otro hallazgo
+find-category = Categoría
+find-goods = Mercancías
+find-quantity = Cantidad
+find-unit = Unidad, como kg
+find-value = Valor estimado
+find-currency = Moneda, como EUR
+find-place = Lugar de ocultación
+find-incomplete = Hallazgo { $number }: elija una categoría e indique las mercancías.
+find-quantity-and-unit = Hallazgo { $number }: indique la cantidad y la unidad, o ninguna de las dos.
+find-value-and-currency = Hallazgo { $number }: indique el valor y un código de moneda de tres letras, o ninguno de los dos.
+find-no-number = Hallazgo { $number }: «{ $text }» no es un número válido. Use dígitos, punto decimal y { $places } decimales como máximo.
+photo-title = Fotos
+photo-number = Foto { $number } del reconocimiento
+photo-choose = Tomar o elegir fotos
+photo-upload = Subir
+photo-limits = JPEG, PNG o WebP, de hasta 16 MiB cada una
+photo-sending = Subiendo
+photo-stored = Las fotos están guardadas.
+photo-connection-lost = La subida no se confirmó. Compruebe la conexión y pulse Subir para reintentarlo.
+photo-not-stored = Error al subir
+photo-some-stored = { $count ->
+    [one] Se guardó la primera foto.
+   *[other] Se guardaron las primeras { $count } fotos.
+}
+photo-erased = Esta foto se borró.
+photo-upload-too-large = La subida supera los 32 MiB. Envíe menos fotos a la vez, o más pequeñas.
+photo-too-slow = La subida se interrumpió. Compruebe su conexión e inténtelo de nuevo.
+photo-too-large = { $name } supera los 16 MiB. Reduzca su tamaño.
+photo-other-format = { $name } no es un archivo JPEG, PNG ni WebP. Conviértalo o configure la cámara en JPEG.
+photo-incomplete = La subida llegó incompleta. Envíela de nuevo.
+photo-too-many = Una inspección admite 64 fotos como máximo. Elija menos.
+photo-none-chosen = Elija al menos una foto.
+
+## Targeting
+
+targeting-title = Selectividad
+holds-tab = Bloqueos y cupo
+holds-title = Contenedores y conocimientos de embarque bloqueados
+holds-none = No hay nada bloqueado.
+holds-new = Bloquear un contenedor
+holds-container = Contenedor
+holds-or-bill = O conocimiento de embarque
+holds-agency = Organismo
+holds-new-bill = Bloquear este conocimiento de embarque
+holds-one-target = Introduzca un contenedor o un conocimiento de embarque, no ambos.
+holds-reason = Denuncia u otro motivo
+holds-place = Bloquear
+holds-means = También funciona antes del aviso previo. Nada de lo bloqueado obtiene el levante hasta que dos personas del organismo que lo bloqueó lo desbloqueen. Solo el bloqueo aduanero de un contenedor ordena además un escaneo.
+holds-done = El contenedor está bloqueado.
+holds-done-early = El bloqueo está registrado. Aún no hay aviso previo de ningún contenedor con este número, así que compruébelo; el conocimiento de embarque tiene su propio campo. El bloqueo se aplica cuando llegue el contenedor.
+holds-not-announced = aún no tiene aviso previo
+holds-lift = Desbloquear
+holds-request-lifting = Solicitar desbloqueo
+holds-lifting-requested = { $who } ha solicitado el desbloqueo; debe aprobarlo un segundo funcionario.
+approvals-title = En espera de un segundo funcionario
+approvals-lift = Desbloquear
+approvals-dismiss = Descartar una coincidencia en lista de vigilancia
+approvals-waive = Dispensar los controles
+approvals-reverse = Revocar la incautación
+approvals-expires = vence en { $time }
+approvals-own = Esta solicitud es suya. Debe aprobarla otro funcionario.
+approvals-review-hit = Revisar la coincidencia
+approvals-approve = Aprobar
+approvals-reject = Rechazar
+approvals-retract = Retirar mi solicitud
+approvals-done-rejected = La solicitud quedó rechazada. La medida a la que pedía poner fin sigue vigente.
+approvals-done-requested = La solicitud quedó registrada. Nada cambia hasta que la apruebe un segundo funcionario.
+approvals-done = Aprobado. Un contenedor retenido o en revisión sigue necesitando una decisión en su caso.
+approvals-unknown = Acción desconocida. Recargue la página.
+budget-title = Cupo de escaneos de hoy
+budget-none = La política «{ $policy }» no tiene cupo: se escanean todos los contenedores.
+budget-used = { $used } de { $budget } escaneos usados hasta ahora
+budget-exceeded = Las selecciones obligatorias ya superan el cupo por sí solas.
+budget-today = Hoy
+budget-yesterday = Ayer
+budget-containers = Contenedores
+budget-allowed = Cupo
+budget-tied = Sorteados entre riesgos iguales
+budget-risk = Seleccionados por riesgo
+budget-random = Muestra aleatoria
+budget-mandatory = Obligatorios, aparte del cupo
+budget-means = La política «{ $policy }» escanea el { $share } de los contenedores, incluido un { $random } aleatorio. Los días son en UTC.
+ground-hold = Bloqueo de { $who }:
+ground-earlier-hold = Un funcionario lo había bloqueado.
+ground-rule = Se cumple la regla { $name }.
+ground-rule-unknown = A la regla { $name } le faltan datos para dar un resultado.
+ground-list = Coincidencia en la lista de vigilancia { $name }.
+ground-not-checked = Sin cotejar con la lista del socio { $name }.
+ground-unscreened = No se pudo cotejar con las listas de vigilancia.
+ground-list-dismissed = Se descartó una coincidencia en la lista de vigilancia { $name }.
+ground-random = Seleccionado para la muestra aleatoria.
+indicator-weight = +{ $points } puntos. Fuente: { $source }.
+indicators-assumed = Estos indicadores solo ordenan los contenedores para el escaneo. Sus ponderaciones son supuestos: no se han entrenado con resultados de reconocimientos.
+ground-tie = Sorteado entre contenedores de igual riesgo para completar el cupo de escaneos.
+ground-risk = Seleccionado por el riesgo de su declaración.
+ground-order = Figura en una lista de órdenes de escaneo.
+ground-referral = Remitido por un funcionario.
+rules-tab = Reglas
+rules-current = Reglas actuales
+rules-all = Todas las reglas
+rules-show-ended = Mostrar también las finalizadas
+rules-hide-ended = Ocultar las finalizadas
+rules-none = No hay reglas.
+rules-active = Activa
+rules-scheduled = Programada
+rules-expired = Vencida
+rules-retired = Retirada
+rules-results = Coincidencias: { $hits }; con reconocimiento: { $examined }; con hallazgo: { $finds }
+rules-action = Control
+rules-scan = Escaneo
+rules-examination = Reconocimiento
+rules-document-check = Control documental
+rules-reason = Motivo
+rules-instructions = Instrucciones
+rules-instructions-label = Instrucciones para el funcionario (opcional)
+rules-owner = Responsable
+rules-from = Desde
+rules-until = Hasta
+rules-retire = Retirar
+rules-retire-rule = Retirar regla
+rules-new = Nueva regla
+rules-try = Probar una regla
+builder-means = Indique las condiciones; deben cumplirse todas. Separe las alternativas con comas.
+builder-words = La descripción de las mercancías contiene
+builder-codes = El código SA empieza por
+builder-origins = País de origen
+builder-dispatch = País de expedición
+builder-ports = Puerto de carga (UN/LOCODE)
+builder-vessels = El nombre del buque contiene
+builder-least = Carga mínima (kg enteros)
+builder-most = Carga máxima (kg enteros)
+builder-owners = Propietario del contenedor (cuatro letras)
+builder-traders = Seleccionar un operador comercial por su nombre
+builder-placeholder = La prueba retrospectiva la redacta con los campos de arriba. También puede escribirla usted.
+builder-invalid = { $field }: «{ $text }» no tiene ese formato.
+builder-masses-reversed = El peso mínimo es mayor que el máximo.
+builder-empty = Complete al menos un campo o escriba una condición.
+builder-edited = Han cambiado tanto los campos como la condición. Vacíe la condición para redactarla con los campos, o deshaga el cambio en los campos.
+builder-check-first = La regla aún no se ha añadido. Revise su nueva condición y la prueba retrospectiva, y luego añádala.
+condition-code = Como código
+condition-and = y
+condition-or = o
+condition-not = no [{ $condition }]
+condition-text = «{ $text }»
+condition-goods = para { $how ->
+    [all] cada
+   *[exists] algún
+} artículo [{ $condition }]
+condition-comparison = { $field } { $how ->
+    [not] no es
+    [least] es como mínimo
+    [most] es como máximo
+    [above] es mayor que
+    [below] es menor que
+    [among] es uno de
+    [contains] contiene
+    [startsWith] empieza por
+    [endsWith] termina en
+   *[is] es
+} { $value }
+condition-field-number = número de contenedor
+condition-field-owner = propietario del contenedor
+condition-field-terminal = terminal
+condition-field-size_type = tamaño y tipo
+condition-field-empty = declarado vacío
+condition-field-dispatch_country = país de expedición
+condition-field-gross_kg = peso de la carga en kg
+condition-field-tare_kg = tara en kg
+condition-field-direction = sentido
+condition-field-vessel = nombre del buque
+condition-field-vessel_id = número OMI o distintivo de llamada
+condition-field-voyage = viaje
+condition-field-loading_port = puerto de carga
+condition-field-discharge_port = puerto de descarga
+condition-field-item-hs_code = código SA
+condition-field-item-description = descripción
+condition-field-item-origin = origen
+condition-field-item-gross_kg = peso bruto en kg
+condition-field-item-words = palabras de las mercancías
+condition-field-item-net_kg = peso neto en kg
+condition-field-item-packages = número de bultos
+condition-field-item-value = valor
+condition-field-item-currency = moneda
+condition-field-item-un_number = número ONU
+condition-field-count-goods = número de artículos
+condition-field-count-seals = número de precintos
+condition-field-count-bills = número de conocimientos de embarque
+traders-title = Seleccionar operadores comerciales
+traders-names = Nombres, uno por línea
+traders-list = Nombre de la nueva lista de vigilancia (queda en el registro)
+traders-add = Crear lista de vigilancia
+traders-means = Las reglas no pueden nombrar a personas, así que los operadores comerciales van en una lista de vigilancia, que también encuentra grafías parecidas. Una coincidencia detiene el contenedor hasta que dos funcionarios la descarten. Al cabo de un año, la lista genera una alarma para que se revise.
+traders-list-exists = La lista de vigilancia { $name } ya existe. Elija otro nombre.
+traders-done = Se creó la lista de vigilancia.
+traders-done-removed = Se eliminó la lista de vigilancia.
+traders-remove = Eliminar { $name }
+traders-remove-list = Eliminar lista
+traders-remove-means = Ya no se cotejará ningún contenedor con esta lista.
+rules-condition = Condición en CEL (queda en el registro; no nombre a personas)
+rules-examples = Ejemplos
+rules-fields = Este comando enumera todos los campos:
+rules-who-adds = Los analistas de riesgos y los funcionarios superiores pueden añadir reglas.
+rules-name = Nombre, sin espacios
+rules-unknown = Si a una declaración le faltan los datos
+rules-unknown-ignore = No seleccionar el contenedor
+rules-options = Vigencia, responsable y sensores
+rules-first-day = Primer día
+rules-last-day = Último día
+rules-sensors = Sensores adicionales
+rules-add = Añadir regla
+rules-adding-means = Haga antes la prueba retrospectiva. Una regla nueva también selecciona contenedores con levante que siguen en el puerto, y retirarla no lo deshace.
+rules-done-added = Se añadió la regla.
+rules-done-retired = Se retiró la regla. Sus selecciones siguen vigentes.
+backtest-title = Prueba retrospectiva
+backtest-run = Prueba retrospectiva
+backtest-since = Probar desde (opcional)
+backtest-until = Probar hasta (opcional)
+backtest-summary = La regla se cumple en { $matched } de { $count } inspecciones.
+backtest-partial = Solo abarca las inspecciones más recientes. Elija un período más corto o ejecute «portcullis rule test» para abarcarlas todas.
+backtest-unknown = No da resultado en { $count }.
+backtest-inspections = Inspecciones
+backtest-matched = Coincidencias
+backtest-no-result = Sin resultado
+backtest-means = Los contenedores con levante no se abrieron, así que las incautaciones son el mínimo de lo que encontraría la regla.
+backtest-examples = Coincidencias más recientes
+hits-tab = Listas de vigilancia
+hits-title = Coincidencias pendientes en listas de vigilancia
+hits-no-lists = No se ha importado ninguna lista de vigilancia, así que no se coteja ningún contenedor.
+hits-none = Ningún contenedor del puerto tiene una coincidencia pendiente.
+hits-of-case = Coincidencia en lista de vigilancia: compare ambos lados
+hits-true-match = Si es la parte incluida en la lista:
+holds-check-digit = El dígito de control de { $text } es incorrecto; probablemente hay un carácter mal escrito. Corríjalo o confírmelo abajo.
+holds-no-number = { $text } no es un número de contenedor, que tiene cuatro letras y siete dígitos. Corríjalo o confírmelo abajo.
+holds-confirm = El contenedor tiene realmente este número
+photo-upload-first = Las fotos elegidas aún no están guardadas. Súbalas primero.
+hits-means = Un nombre parecido no prueba la identidad: compare la dirección y el número de registro. Descartar un falso positivo requiere dos funcionarios.
+hits-exact = El identificador coincide
+hits-score = Similitud del nombre: { $score } de 100
+hits-seal = Precinto
+hits-listed = Figura como
+hits-list = Lista
+hits-why = Comparación
+hits-dismiss = Descartar como falso positivo
+hits-request-dismissal = Solicitar descarte
+hits-dismissal-requested = { $who } ha solicitado descartar esta coincidencia; debe aprobarlo un segundo funcionario.
+hits-approve-dismissal = Aprobar descarte
+hits-check-title = Cotejar con todas las listas
+hits-check-label = Nombre o identificador
+hits-check = Cotejar
+hits-found = { $count ->
+    [0] Ninguna coincidencia
+    [one] Una coincidencia
+   *[other] { $count } coincidencias
+}
+hits-lists = Listas en uso
+hits-import = Las listas las importa un funcionario superior o un analista de riesgos.
+hits-list-stale = Desactualizada
+hits-list-loading = Cargando
+hits-list-unreadable = Ilegible
+hits-list-facts = Entradas: { $count }. Importada por { $who } ({ $date }).
+
+## Search
+
+lookup-title = Búsqueda
+lookup-filters = Filtros
+lookup-text = Texto
+lookup-in = Buscar en
+lookup-everywhere = Todo
+lookup-in-containers = Números de contenedor
+lookup-traders = Operadores comerciales
+lookup-goods = Mercancías
+lookup-code = Código de mercancía
+lookup-origin = Origen
+lookup-origin-label = Origen, como CN, VN
+lookup-vessel = Buque o número OMI
+lookup-voyage = Viaje
+lookup-since = Aviso previo desde
+lookup-until = Aviso previo hasta
+lookup-announced = Aviso previo
+lookup-outcome = Resultado
+lookup-any = Cualquiera
+lookup-apply = Aplicar filtros
+lookup-pending = Pendiente
+lookup-held = Retenido o en revisión
+lookup-released = Con levante
+lookup-seized = Incautado
+lookup-withdrawn = Aviso anulado
+lookup-closed = Cerrado sin levante
+lookup-observed = Solo observado
+lookup-by-container = Números de contenedor con «{ $text }»
+lookup-by-goods = Mercancías con «{ $text }»
+lookup-by-code = Códigos de mercancía que empiezan por { $text }
+lookup-by-trader = Operadores comerciales con «{ $text }»
+lookup-by-freight = Conocimientos de embarque y escalas con «{ $text }»
+lookup-newest = Inspecciones, las más recientes primero
+lookup-older = Resultados anteriores
+lookup-more-items = y { $count } más
+lookup-nothing = No se encontró nada.
+lookup-by-seal = Precinto «{ $text }»
+lookup-by-reference = Referencia de documento «{ $text }»
+lookup-by-find = Hallazgos de «{ $text }»
+lookup-by-threat = Sospecha o detección: «{ $text }»
+lookup-by-officer = Tramitado por «{ $text }»
+lookup-threat = Amenaza o nucleido
+country-unknown = «{ $text }» no es un país conocido. Indique su nombre o su código de dos letras, como Ecuador o EC.
+lookup-reference = Referencia de documento
+lookup-hint = Busque con tres o más caracteres un número de contenedor, un número de inspección, un precinto, una referencia de documento, un conocimiento de embarque, un buque, un operador comercial, mercancías, un hallazgo, una amenaza, un nucleido, un funcionario, un código de mercancía o una fecha como 2026-01-31.
+lookup-no-traders = Su rol no puede buscar operadores comerciales.
+lookup-no-name = Introduzca parte del nombre del operador comercial.
+lookup-hold = Bloquear este contenedor
+lookup-code-twice = Indique el código de mercancía como texto o como filtro, no en ambos.
+lookup-dates-twice = Indique las fechas en el texto o como filtros, no en ambos.
+lookup-too-many-dates = Indique una fecha, o el primer y el último día de un período.
+lookup-unknown-value = El filtro «{ $field }» no tiene el valor «{ $text }». Elija uno de su lista.
+trader-history = Historial del operador comercial
+trader-name = Nombre
+trader-visits = Contenedores
+trader-examined = Con reconocimiento
+trader-finds = Con hallazgo
+trader-last = Último
+trader-role = Función
+trader-examination = Reconocimiento
+trader-not-examined = Sin reconocimiento
+trader-newest = { $count ->
+    [one] El último contenedor
+   *[other] Los últimos { $count } contenedores
+}
+trader-unfiltered = Los filtros y las fechas no se aplican a los operadores comerciales.
+trader-incomplete = Registros personales no consultados, por estar perdidos o aún no obtenidos: { $count }.
+trader-more = Coinciden más operadores comerciales. Escriba más letras del nombre.
+trader-unknown = Ningún operador comercial tiene este nombre. Puede haberse borrado.
+trader-means = Los nombres que solo difieren en mayúsculas, acentos, espacios y puntuación cuentan como un mismo operador comercial.
+
+## Rollout
+
+rollout-title = Despliegue de políticas
+rollout-none = La política «{ $active }» decide sobre todos los contenedores. Aún no se ha probado ninguna candidata.
+rollout-shadow-runs = «{ $name }» se ejecuta en sombra y solo se compara. «{ $active }» decide sobre todos los contenedores.
+rollout-canary-runs = Como canario, «{ $name }» decide sobre el { $share } de los contenedores. «{ $active }» decide sobre el resto.
+rollout-canary-runs-on = Como canario, «{ $name }» decide sobre el { $share } de los contenedores de los carriles { $lanes }. «{ $active }» decide sobre el resto.
+rollout-rolled-back-high = «{ $name }» se revirtió automáticamente porque retenía demasiados contenedores. «{ $active }» decide sobre todos los contenedores.
+rollout-rolled-back-low = «{ $name }» se revirtió automáticamente porque retenía muy pocos contenedores. «{ $active }» decide sobre todos los contenedores.
+rollout-activated = La última ejecución terminó con la activación de «{ $name }». «{ $active }» decide sobre todos los contenedores.
+rollout-ended = La ejecución de «{ $name }» ha terminado. «{ $active }» decide sobre todos los contenedores.
+rollout-observe-only = Carriles de solo observación, que no envían órdenes a las barreras: { $lanes }
+rollout-shadow-run = Ejecución en sombra
+rollout-canary-run = Ejecución como canario
+rollout-active-then = Política de entonces
+rollout-compared = Contenedores comparados
+rollout-held-by = Tasa de retención: { $name }
+rollout-disagreements = Discrepancias
+rollout-nuclear = Retenciones por material nuclear en las que la candidata es menos estricta: { $count }. Revíselas antes de continuar.
+rollout-nuclear-tag = Nuclear
+rollout-started = Inicio
+rollout-end = Fin
+rollout-rollback = Reversión
+rollout-band = automática si la tasa de retención sale del intervalo de { $low } a { $high }
+rollout-skipped = Sin comparar
+rollout-matrix = Contenedores por recomendación. Filas: { $active }. Columnas: { $name }.
+rollout-stop = Parar la ejecución
+rollout-stop-now = Parar ahora
+rollout-latest-disagreements = Últimas discrepancias
+rollout-agree = Las dos políticas no han discrepado.
+rollout-because = Motivo de la política más estricta
+rollout-candidate = Candidata { $name }
+rollout-checkpoints = Requisitos para la activación
+rollout-met = Cumplido
+rollout-unmet = No cumplido
+rollout-optional = Opcional
+rollout-evaluated = Evaluada: retuvo { $held } de { $honest } contenedores conformes y { $detected } de { $threats } amenazas
+rollout-not-evaluated = No hay ninguna evaluación registrada
+rollout-shadow-time = Tiempo en sombra: { $time }
+rollout-shadow-time-of = Tiempo en sombra: { $time } de { $wanted }
+rollout-shadow-count = Contenedores en sombra: { $count }
+rollout-shadow-count-of = Contenedores en sombra: { $count } de { $wanted }
+rollout-not-approved = Sin aprobación de una segunda persona
+rollout-fairness = Comprobación de equidad: contenedores { $count }, disparidades { $disparities }
+rollout-no-fairness = Sin comprobación de equidad
+rollout-approved-by = Aprobada por { $who }
+rollout-approve = Aprobar esta política
+rollout-approve-now = Aprobar
+rollout-run-shadow = Ejecutarla en sombra
+rollout-start-shadow = Iniciar en sombra
+rollout-run-canary = Ejecutarla como canario
+rollout-start-canary = Iniciar como canario
+rollout-share = Proporción de contenedores, %
+rollout-lanes = Carriles (en blanco: todos)
+rollout-low = Tasa de retención mínima, %
+rollout-high = Tasa de retención máxima, %
+rollout-canary-means = Un canario decide sobre contenedores reales. Se revierte si su tasa de retención sale de este intervalo.
+rollout-no-percentage = «{ $field }» necesita un número de 0 a 100.
+rollout-no-lanes = Indique los carriles con números, como 1, 2.
+rollout-outdated = El despliegue ha cambiado desde que abrió la página. Revíselo e inténtelo de nuevo.
+rollout-done-started = La ejecución ha comenzado.
+rollout-done-stopped = La ejecución se ha parado.
+rollout-done-approved = Su aprobación quedó registrada.
+rollout-how-title = En la línea de comandos
+rollout-how-propose = Proponer
+rollout-no-checkpoints = Este puerto no fija requisitos para que una política entre en vigor.
+
+## Reports
+
+view-reports = Informes
+reports-kpi = Indicadores
+reports-fairness = Equidad
+reports-analysts = Analistas de imágenes
+reports-forecast = Previsión
+reports-transparency = Transparencia
+reports-compliance = Cumplimiento
+reports-since = Primer día
+reports-until = Último día
+reports-shifts = Próximos turnos
+reports-compare = Comparar períodos o carriles
+reports-compare-since = Otro período: primer día
+reports-compare-until = Otro período: último día
+reports-lanes = Carriles, como 1, 2
+reports-compare-lanes = Frente a los carriles
+reports-compare-sensors = Con y sin sensores, como quantum
+reports-download = Descargar
+reports-unknown = Ese informe no existe.
+reports-no-shifts = Indique los turnos con un número entero, 1 como mínimo.
+reports-no-format = El formato debe ser html, csv o json.
+
+## Visits, vessel calls and bills of lading
+
+agency-customs = Aduana
+agency-food-safety = Inocuidad alimentaria
+agency-police = Policía
+direction-import = Importación
+direction-export = Exportación
+direction-transhipment = Transbordo
+direction-on-board = Permanece a bordo
+call-arrives = Llegada
+call-departs = Salida
+call-vessel-id = Número OMI o distintivo de llamada
+vessels-filter = Buque o viaje
+vessels-call = Buque y viaje
+vessels-containers = Contenedores
+vessels-expected = Previstos
+vessels-shortlanded = Faltantes a la descarga
+vessels-overlanded = Sobrantes a la descarga
+vessels-arrived = Llegados
+vessels-without-manifest = Sin manifiesto
+vessels-screening = En cribado
+vessels-selected = Seleccionados
+vessels-held = Retenidos
+vessels-released = Con levante
+vessels-progress = Estado
+vessels-status = Estado y motivo
+vessels-text = Contenedor, mercancías o conocimiento
+vessels-matching = { $count } de { $all }
+vessels-move = Movimiento
+vessels-inbound = De entrada
+vessels-outbound = De salida
+vessels-all-containers = Incluir los que salieron
+vessels-none = Ninguna escala así tiene inspecciones abiertas.
+vessels-truncated = Hay más escalas. Introduzca un buque o una terminal.
+vessels-means = Solo cuentan las inspecciones abiertas. Un contenedor previsto no ha llegado, y se cuenta también en su estado.
+vessels-unknown = No coincide ninguna escala con inspecciones abiertas. Elija una de la lista.
+vessels-choose = Elija una de estas escalas.
+bill-holds = Bloqueos
+bill-in-port = En el puerto o previstos
+bill-left = Salidos del puerto, cerrados o con aviso anulado
+bill-none = Ninguno.
+bill-unknown = Ningún contenedor que usted pueda ver figura en este conocimiento de embarque. Compruebe el número; un bloqueo abarca también los contenedores cuyo aviso previo llegue después.
+bill-done-held = El conocimiento de embarque está bloqueado. Esto no alcanza a los contenedores que ya salieron.
+bill-related = Otros contenedores de sus conocimientos de embarque
+bill-related-incomplete = Esta lista está incompleta. Abra los conocimientos de embarque en «Estancia», en el caso.
+visit-title = Estancia
+visit-direction = Sentido
+visit-inbound = Escala de entrada
+visit-outbound = Escala de salida
+visit-loading-port = Puerto de carga
+visit-discharge-port = Puerto de descarga
+visit-bill = Conocimiento de embarque
+visit-bills = Conocimientos de embarque
+visit-master-bills = Conocimientos madre
+visit-house-bills = Conocimientos hijos
+visit-arrival = Llegada
+visit-discharged = Descargado
+visit-gate-in = Entrada por puerta
+visit-hold = Bloqueo
+visit-related-find = Hallazgo relacionado
+visit-find-reviewed = revisado por un funcionario
+visit-close = Cerrar la estancia
+visit-close-means = Solo para un contenedor cuya salida no se va a comunicar. No se puede deshacer y no concede ningún levante. Si un contenedor sin levante ha llegado, está bloqueado o tiene una coincidencia en lista de vigilancia, se genera una alarma para un segundo funcionario.
+visit-done-closed = La estancia está cerrada. Esto no es un levante.
+visit-closed = Cerrada
+visit-closed-later = El contenedor llegó de nuevo; nunca se comunicó su salida.
+visit-closed-unannounced = Solo la había abierto un escaneo, y el contenedor salió o no llegó ningún documento.
+visit-closed-left-early = Ya había salido y esa salida está resuelta. No ampara ninguna otra salida.
+visit-closed-identified = Su escaneo pertenece ahora a otro contenedor.
+visit-closed-by-officer = Por un funcionario.
+permit = Permiso de traslado
+permit-issue = Permitir un traslado
+permit-cancel = Anular el permiso
+permit-means = Esto no es un levante. Se genera una alarma si el destino no comunica a tiempo la llegada del contenedor.
+permit-destination = Terminal o zona de escaneo
+permit-hours = Plazo de traslado en horas
+permit-returns = También para la vuelta
+permit-no-hours = Indique el plazo de traslado en horas enteras, de 1 a { $most }.
+permit-done = El traslado está permitido. Esto no es un levante.
+permit-done-cancelled = El permiso está anulado.
+permit-to = A { $destination }, plazo de traslado { $time }
+permit-and-back = y vuelta
+permit-in-transit = En traslado desde { $left }; límite de llegada: { $due }.
+permit-unused = Sin usar; válido hasta { $until }.
+collector = Responsable de la recogida
+collector-passed = Comprobación de identidad superada.
+collector-failed = Comprobación de identidad no superada.
+collector-unchecked = No se comunicó ninguna comprobación de identidad.
+collector-listed = Figura en una lista de vigilancia: { $lists }.
+collector-unscreened = No se cotejó con todas las listas de vigilancia.
+collector-reported = Datos comunicados: { $roles }.
+
+waivers-tab = Dispensas de escaneo
+waivers-link = ¿Escáner averiado? Dispensar escaneos
+waivers-means = Una dispensa de dos funcionarios concede el levante a los contenedores que solo esperan su escaneo, aunque sigan en el mar. No pasan por el carril, ni por su portal de radiación salvo que la política lo defina como pasivo. Los bloqueos, las coincidencias, las alarmas y las sospechas se mantienen. Cuando termina, sus levantes siguen vigentes salvo que un funcionario los revoque.
+waivers-none = No hay escaneos dispensados.
+waivers-new = Dispensar escaneos
+waivers-terminal = Terminal
+waivers-scope = Se aplica a
+waivers-scope-list = Los contenedores indicados abajo
+waivers-scope-terminal = Todos los contenedores de la terminal
+waivers-containers = Números de contenedor (1000 como máximo)
+waivers-hours = Horas desde la aprobación (1 a 72)
+waivers-propose = Solicitar la dispensa
+waivers-one-scope = Indique números de contenedor, o elija todos los contenedores y deje la lista vacía.
+waivers-of-terminal = Dispensa de escaneo para todos los contenedores en { $terminal }, { $hours } h
+waivers-of-list = Dispensa de escaneo para una lista de { $count } en { $terminal }, { $hours } h
+waivers-state = { $state ->
+    [proposed] Necesita un segundo funcionario antes de
+    [active] Activa hasta
+   *[ended] Finalizada
+}
+waivers-confirmed = Aprobada por { $who }. Dispensados y aún en el puerto: { $count }.
+waivers-end = Finalizar ahora
+waivers-revoke = { $state ->
+    [active] Finalizar y revocar los levantes
+   *[ended] Revocar los levantes
+}
+waivers-done-ended = La dispensa ha finalizado.
+waivers-review = Revisar la dispensa
+waivers-record = Escaneo dispensado por { $first } y { $second }
+alarms-together = Dar por atendidas a la vez { $count } alarmas de este tipo: { $example }
+alarms-together-submit = Dar por atendidas las alarmas marcadas
+alarms-together-partly = Atendidas: { $count }; rechazadas: { $refused }
