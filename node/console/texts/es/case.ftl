@@ -252,6 +252,9 @@ suspicion-people = personas ocultas
 suspicion-custom = amenaza { $name }
 why-score = { $seen }: posibilidad de { $family }.
 why-unmet = La evidencia exigida { $kind ->
+    [inconclusive] no es concluyente
+    [incomplete] está incompleta
+    [missing] no está disponible
     [stale] es demasiado antigua
    *[other] tiene este problema: { $kind }
 } ({ $sources }).
