@@ -224,7 +224,11 @@ pub const METHODS: &[(&str, Callers)] = &[
     ),
     // The handler checks the role that the claimed service needs.
     ("JobService/ClaimLease", with_worker!(&[System, Device, Operator])),
-    ("JobService/GetJobReport", Callers::Roles(CUSTOMS_ROLES)),
+    // An administrator activates the trained policy, and so needs its report.
+    (
+        "JobService/GetJobReport",
+        Callers::Roles(&[Officer, SeniorOfficer, Analyst, Auditor, Administrator]),
+    ),
     (
         "JobService/ListJobs",
         with_worker!(&[

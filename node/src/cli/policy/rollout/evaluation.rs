@@ -32,23 +32,27 @@ fn parse(bytes: &[u8], policy: Digest) -> Result<v1::PolicyEvaluation, String> {
         }
         None => return Err("the report has no policy_digest".to_owned()),
     }
-    let count = |object: &str, key: &str| {
-        let count = report[object][key].as_u64().and_then(|count| u32::try_from(count).ok());
-        count.ok_or_else(|| format!("{object}.{key} is missing or not a count"))
+    let count = |rate: &Value, name: &str, key: &str| {
+        let count = rate[key].as_u64().and_then(|count| u32::try_from(count).ok());
+        count.ok_or_else(|| format!("{name}.{key} is missing or not a count"))
     };
     let rate = |key: &str| {
         let rate = report["hold_rate"][key].as_f64().and_then(fraction_to_ppm);
         rate.ok_or_else(|| format!("hold_rate.{key} is missing or not a fraction from 0 to 1"))
     };
-    let (detected, threats) = match report["detection"] {
+    // Use the report's headline. `detection` is higher: it includes empty containers, and holds for no clear view.
+    let mut loads = report["by_load"].as_array().into_iter().flatten();
+    let laden = loads.find(|rates| rates["load"] == "laden");
+    let found = laden.map(|rates| &rates["threats"]["found"]);
+    let (detected, threats) = match found.filter(|found| !found.is_null()).unwrap_or(&report["detection"]) {
         Value::Null => (0, 0),
-        _ => (count("detection", "count")?, count("detection", "of")?),
+        found => (count(found, "detection", "count")?, count(found, "detection", "of")?),
     };
     Ok(v1::PolicyEvaluation {
         report_sha256: Digest::of(bytes).0.to_vec().into(),
         // The number of compliant containers. In the report, "of" is the denominator of a rate.
-        honest: count("hold_rate", "of")?,
-        held: count("hold_rate", "count")?,
+        honest: count(&report["hold_rate"], "hold_rate", "of")?,
+        held: count(&report["hold_rate"], "hold_rate", "count")?,
         interval: Some(v1::HoldRateBand {
             low_ppm: rate("low")?,
             high_ppm: rate("high")?,
@@ -61,6 +65,27 @@ fn parse(bytes: &[u8], policy: Digest) -> Result<v1::PolicyEvaluation, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn threats_are_counted_as_in_the_headline_of_the_report() {
+        let policy = Digest([0xab; 32]);
+        let mut report = serde_json::json!({
+            "policy_digest": policy.to_string(),
+            "hold_rate": {"count": 4, "of": 40, "low": 0.028, "high": 0.237},
+            "detection": {"count": 45, "of": 60},
+            "by_load": [
+                {"load": "empty", "threats": {"found": {"count": 20, "of": 20}}},
+                {"load": "laden", "threats": {"found": {"count": 25, "of": 40}}},
+            ],
+        });
+        let counts = |report: &Value| {
+            let evaluation = parse(report.to_string().as_bytes(), policy).unwrap();
+            (evaluation.detected, evaluation.threats)
+        };
+        assert_eq!(counts(&report), (25, 40));
+        report["by_load"] = Value::Null;
+        assert_eq!(counts(&report), (45, 60));
+    }
 
     #[test]
     fn parse_rejects_other_policies_and_names_invalid_fields() {
