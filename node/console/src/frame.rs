@@ -230,6 +230,13 @@ impl Frame {
         self.status.port_speed_permille != 1000
     }
 
+    /// Returns whether the port has more than one lane. Every lane has a placement, even while it is closed.
+    pub(crate) fn has_several_lanes(&self) -> bool {
+        let placements = self.status.placements.iter();
+        let keys = placements.filter_map(|placement| placement.key.as_ref()?.key.as_ref());
+        keys.filter(|key| matches!(key, pb::actor_key::Key::Lane(_))).count() > 1
+    }
+
     /// Returns whether the user has a customs role, and so may see why containers are stopped.
     pub(crate) fn has_customs_role(&self) -> bool {
         self.may_call("CaseworkService/GetCasework")
@@ -257,24 +264,31 @@ impl Frame {
         } else {
             ""
         };
+        let user_name = match self.user_name() {
+            "" => html! { (say!("set-name")) },
+            name => html! { (person_name(name)) },
+        };
+        let log_out = html! {
+            @if self.can_log_out { form method="post" action="/logout" { button.flat { (say!("log-out")) } } }
+        };
+        let user_links = html! { a href="/help" { (say!("help-title")) } a href="/me" { (user_name) } (log_out) };
         let content = html! {
             a.skip href="#main" { (say!("to-the-content")) }
             header.bar {
                 a.brand href="/" aria-label="Portcullis" { (logo(18)) span.roomy { "Portcullis" } }
-                (navigation::bar(&self.permitted_methods, view, |view| self.badge(view)))
+                (navigation::bar(self, view, &user_links))
                 @if self.may_call("SearchService/SearchInspections") { (navigation::search_box(search_text)) }
                 div.state {
                     (self.clock())
                     a.to-help href="/help" { (say!("help-title")) }
-                    a.who href="/me" data-name=(self.authenticated_name) { @if self.user_name().is_empty() { (say!("set-name")) } @else { (person_name(self.user_name())) } }
-                    @if self.can_log_out {
-                        form method="post" action="/logout" { button.flat { (say!("log-out")) } }
-                    }
+                    a.who href="/me" data-name=(self.authenticated_name) { (user_name) }
+                    (log_out)
                 }
             }
             (banners::connection_banners(self))
             (banners::status_banners(self))
             (banners::write_warning(self))
+            (navigation::tabs(self, view))
             main id="main" { (content) }
             footer.foot {
                 @if self.may_call(STATUS_METHOD) { span { (say!("answered-by", node = self.status.answering_node)) } }
@@ -284,6 +298,7 @@ impl Frame {
                 button.link #pause aria-pressed="false" data-other=(say!("paused")) { (say!("pause")) }
                 span.opt { (phrase!("press-for-keys", key = html! { kbd { "?" } })) }
                 @if let Some(policy) = &self.status.active_policy { span { (say!("policy-is", name = &policy.name)) } }
+                (navigation::unused_views(self))
                 (language_switcher(&self.current_url()))
             }
             (shortcuts_dialog(view))
@@ -366,11 +381,24 @@ pub(crate) async fn home(api: ApiClient, extensions: Extensions, headers: Header
         let deletion = set_cookie_header(RETURN_COOKIE, "", is_encrypted(&extensions));
         return ([deletion], Redirect::to(safe_redirect_path(address))).into_response();
     }
-    let login = api.without_retries().login().get_login(pb::GetLoginRequest {}).await;
-    Redirect::to(navigation::home_path(
-        &login.map(|login| login.into_inner().methods).unwrap_or_default(),
-    ))
-    .into_response()
+    let api = api.without_retries();
+    let login = api.login().get_login(pb::GetLoginRequest {}).await;
+    let login = login.map(tonic::Response::into_inner).unwrap_or_default();
+    // `Frame::load` would refuse a guard, who may not read the status.
+    let mut frame = Frame {
+        authenticated_name: if login.claimed { String::new() } else { login.name },
+        permitted_methods: login.methods,
+        ..Frame::default()
+    };
+    if frame.may_call(STATUS_METHOD) {
+        let status = api.cluster().get_status(pb::GetStatusRequest {}).await;
+        frame.status = status.map(tonic::Response::into_inner).unwrap_or_default();
+    }
+    let path = match Box::pin(crate::first_steps::is_start_page(&api, &frame)).await {
+        true => crate::first_steps::PAGE_PATH,
+        false => navigation::home_path(&frame),
+    };
+    Redirect::to(path).into_response()
 }
 
 /// Serves the frame's live fragments, for pages without live content of their own.

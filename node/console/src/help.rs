@@ -25,6 +25,16 @@ fn content(frame: &Frame) -> Markup {
         ),
         ("TargetingService/PlaceHold", "/targeting", say!("help-holding")),
         ("AlarmService/AcknowledgeAlarm", "/alarms", say!("help-alarms")),
+        ("UploadService/PreviewDocument", "/uploads", say!("help-uploading")),
+        ("UserService/InviteUser", "/people", say!("help-inviting")),
+        ("UserService/ResetUser", "/people", say!("help-resetting")),
+        ("JobService/RequestBackup", "/equipment", say!("help-backing-up")),
+        (
+            "JobService/RequestTraining",
+            "/policies#training",
+            say!("help-training"),
+        ),
+        ("MailService/SetMail", crate::mail::PAGE_PATH, say!("help-mailing")),
         ("TerminalService/GetInstruction", "/gate", say!("help-gate")),
         ("SearchService/SearchInspections", "/search", say!("help-searching")),
     ];
@@ -54,6 +64,16 @@ fn content(frame: &Frame) -> Markup {
 mod tests {
     use super::*;
     use crate::language::in_german;
+
+    #[test]
+    fn an_administrator_finds_their_tasks() {
+        let methods = ["UserService/InviteUser", "JobService/RequestBackup"];
+        let rendered = content(&Frame::for_test("person/ada", &methods)).into_string();
+        assert!(
+            rendered.contains(">Invite a colleague</a>") && rendered.contains("\"/equipment\""),
+            "{rendered}"
+        );
+    }
 
     #[test]
     fn lists_only_permitted_tasks_and_no_external_links() {

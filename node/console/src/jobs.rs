@@ -2,7 +2,7 @@
 
 mod equipment;
 mod policy_settings;
-mod training;
+pub(crate) mod training;
 
 use axum::Router;
 use axum::routing::get;
@@ -27,18 +27,17 @@ pub(crate) fn routes() -> Router<Backend> {
     Router::new()
         .route(equipment::PAGE_PATH, get(equipment::page).post(equipment::submit))
         .route(equipment::LIVE_PATH, get(equipment::live))
-        .route(training::PAGE_PATH, get(training::page).post(training::submit))
+        .route(training::PAGE_PATH, get(crate::policies::page).post(training::submit))
         .route(training::LIVE_PATH, get(training::live))
         .route("/policies/training/{job}/report", get(training::report))
         .merge(policy_settings::routes())
 }
 
-/// The links at the top of the Policies and Rollout pages.
-pub(crate) fn policy_links(frame: &Frame) -> Markup {
+/// Renders the links at the top of the Policies page.
+pub(crate) fn setting_links(frame: &Frame) -> Markup {
     html! {
-        @if frame.may_call("RolloutService/GetRollout") { a href=(training::PAGE_PATH) { (say!("training-title")) } }
         @if frame.may_call("PolicyService/ActivatePolicy") {
-            @for setting in policy_settings::Setting::ALL { " · " a href=(setting.path()) { (setting.title()) } }
+            div.tags { @for setting in policy_settings::Setting::ALL { a.btn href=(setting.path()) { (setting.title()) } } }
         }
     }
 }

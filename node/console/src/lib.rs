@@ -12,11 +12,13 @@
 //! | `formatting` | container numbers, times, probabilities and domain terms as the user sees them |
 //! | `login` | logging in and out |
 //! | `account`, `people` | the user's local account; account administration |
+//! | `first_steps` | a new administrator's start page |
 //! | `language` | localization; the messages are in `texts/` |
 //! | `training_report` | translates the worker's report for each reader |
 //! | `today`, `lanes`, `queue`, `case`, `cluster`, `policies`, `log`, `alarms` | one view each |
-//! | `examinations`, `targeting`, `search`, `rollout`, `reports`, `vessels`, `bills`, `recovery` | one area each, with its own routes |
+//! | `examinations`, `targeting`, `search`, `reports`, `vessels`, `bills`, `recovery` | one area each, with its own routes |
 //! | `uploads`, `multipart` | uploading lists, scans, gate-outs and watch lists; forms with files |
+//! | `rollout` | the candidates and trial run on the Policies page |
 //! | `jobs` | scanners and backups; policy training; the share of images that a second analyst reads |
 //! | `mail` | the settings for e-mail about urgent alarms |
 //! | `controls`, `input_format` | forms that preserve their input; parsing of entered dates and numbers |
@@ -64,6 +66,7 @@ mod detail;
 mod documents;
 mod evidence;
 mod examinations;
+mod first_steps;
 mod form;
 mod formatting;
 mod frame;
@@ -142,6 +145,7 @@ pub fn router(backend: Backend) -> Router {
     Router::new()
         .route("/", get(frame::home))
         .route("/live/frame", get(frame::live))
+        .route(first_steps::PAGE_PATH, get(first_steps::page))
         .route("/today", get(today::page))
         .route("/live/today", get(today::live))
         .route("/lanes", get(lanes::page))

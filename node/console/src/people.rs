@@ -11,7 +11,7 @@ use tonic::Status;
 use crate::api_client::{ApiClient, new_secret};
 use crate::browser::{is_encrypted, node_origin};
 use crate::controls::{FormDraft, MAX_REASON_BYTES, forbidden, form_page, notice, reason_form, redirect_with_outcome};
-use crate::formatting::{full_timestamp, person_name};
+use crate::formatting::{capitalize, full_timestamp, person_name};
 use crate::frame::{Frame, View, load_error_page, refusal_page, request_id_field};
 use crate::language::{phrase, say};
 use crate::me::role_label;
@@ -19,6 +19,20 @@ use crate::me::role_label;
 const PAGE_PATH: &str = "/people";
 const INVITE_METHOD: &str = "UserService/InviteUser";
 const MACHINE_ROLES: [&str; 4] = ["ROLE_SYSTEM", "ROLE_DEVICE", "ROLE_MONITOR", "ROLE_WORKER"];
+
+/// A usual combination of roles: its form value, its roles, and its text, which is a name and a line of description.
+type Job = (&'static str, &'static [pb::Role], String);
+
+fn jobs() -> [Job; 5] {
+    use pb::Role::{Administrator, Clerk, Guard, ImageAnalyst, Officer, SeniorOfficer};
+    [
+        ("officer", &[Officer, ImageAnalyst], say!("people-job-officer")),
+        ("senior", &[SeniorOfficer, ImageAnalyst], say!("people-job-senior")),
+        ("clerk", &[Clerk], say!("people-job-clerk")),
+        ("guard", &[Guard], say!("people-job-guard")),
+        ("administrator", &[Administrator], say!("people-job-administrator")),
+    ]
+}
 
 pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
     if !frame.may_call("UserService/ListUsers") {
@@ -28,6 +42,8 @@ pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
         Ok(listed) => listed.into_inner().users,
         Err(status) => return load_error_page(&status),
     };
+    // The first steps link here with a job already chosen.
+    let invitation = FormDraft::new(vec![("job".to_owned(), frame.query_param("job").to_owned())]);
     let content = html! {
         h1 { (say!("people-title")) }
         (notice((frame.query_param("done") == "saved").then(|| say!("people-saved"))))
@@ -43,7 +59,7 @@ pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
                 div {
                     section.rule #invite {
                         header { h2 { (say!("people-invite")) } }
-                        (invite_form(&frame, &FormDraft::new(Vec::new())))
+                        (invite_form(&frame, &invitation))
                     }
                     @if frame.status.cluster_version >= 7 { (office_section(&frame)) }
                 }
@@ -79,12 +95,58 @@ fn roles_in(draft: &FormDraft, field: &str) -> Vec<pb::Role> {
     values.filter_map(|(_, value)| pb::Role::from_str_name(value)).collect()
 }
 
+fn has_job(draft: &FormDraft, job: &str) -> bool {
+    draft.fields.0.iter().any(|(name, value)| name == "job" && value == job)
+}
+
+/// Returns the single roles of an invitation and the roles of its jobs.
+fn invited_roles(draft: &FormDraft) -> Vec<pb::Role> {
+    let mut roles = roles_in(draft, "role");
+    let chosen = jobs().into_iter().filter(|(job, ..)| has_job(draft, job));
+    for role in chosen.flat_map(|(_, job_roles, _)| job_roles) {
+        if !roles.contains(role) {
+            roles.push(*role);
+        }
+    }
+    roles
+}
+
+fn role_description(role: pb::Role) -> String {
+    match role {
+        pb::Role::Viewer => say!("people-may-viewer"),
+        pb::Role::Officer => say!("people-may-officer"),
+        pb::Role::SeniorOfficer => say!("people-may-senior-officer"),
+        pb::Role::Operator => say!("people-may-operator"),
+        pb::Role::Auditor => say!("people-may-auditor"),
+        pb::Role::Analyst => say!("people-may-analyst"),
+        pb::Role::Administrator => say!("people-may-administrator"),
+        pb::Role::Observer => say!("people-may-observer"),
+        pb::Role::PrivacyOfficer => say!("people-may-privacy-officer"),
+        pb::Role::Guard => say!("people-may-guard"),
+        pb::Role::Clerk => say!("people-may-clerk"),
+        pb::Role::ImageAnalyst => say!("people-may-image-analyst"),
+        pb::Role::FoodSafety | pb::Role::Police => say!("people-may-agency"),
+        pb::Role::System | pb::Role::Device | pb::Role::Monitor | pb::Role::Worker | pb::Role::Unspecified => {
+            String::new()
+        }
+    }
+}
+
+fn described_checkbox(field: &str, value: &str, is_checked: bool, name: &str, description: &str) -> Markup {
+    html! {
+        label.described {
+            input type="checkbox" name=(field) value=(value) checked[is_checked];
+            span { b { (capitalize(name)) } " " small.m { (description) } }
+        }
+    }
+}
+
 fn role_checkboxes(chosen: &[pb::Role]) -> Markup {
     html! {
         fieldset {
             legend { (say!("people-roles")) }
             @for role in roles_for_people() {
-                label { input type="checkbox" name="role" value=(role.as_str_name()) checked[chosen.contains(&role)]; " " (role_label(role)) }
+                (described_checkbox("role", role.as_str_name(), chosen.contains(&role), &role_label(role), &role_description(role)))
             }
         }
     }
@@ -93,6 +155,7 @@ fn role_checkboxes(chosen: &[pb::Role]) -> Markup {
 /// Renders the invitation form. The invitation link's secret is generated here as a hidden field, so that resubmitting
 /// the form yields the same link.
 fn invite_form(frame: &Frame, draft: &FormDraft) -> Markup {
+    let single_roles = roles_in(draft, "role");
     html! {
         form.stacked method="post" action=(PAGE_PATH) {
             @if let Some(problem) = &draft.error { (problem.render()) }
@@ -100,7 +163,17 @@ fn invite_form(frame: &Frame, draft: &FormDraft) -> Markup {
             input type="hidden" name="what" value="invite";
             input type="hidden" name="secret" value=(new_secret());
             (draft.text_input("name", &say!("people-name"), 57, true))
-            (role_checkboxes(&roles_in(draft, "role")))
+            fieldset {
+                legend { (say!("people-jobs")) }
+                @for (job, _, text) in jobs() {
+                    @let (name, description) = text.split_once('\n').unwrap_or((text.as_str(), ""));
+                    (described_checkbox("job", job, has_job(draft, job), name, description))
+                }
+            }
+            details.more open[!single_roles.is_empty()] {
+                summary { (say!("people-single-roles")) }
+                (role_checkboxes(&single_roles))
+            }
             (draft.text_input("terminal", &say!("people-terminal"), 64, false))
             (frame.name_field())
             div.row { button.go { (say!("people-create-link")) } }
@@ -215,7 +288,10 @@ async fn apply_form(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result
     let [name, secret, reason] = ["name", "secret", "reason"].map(|field| draft.get(field).to_owned());
     match draft.get("what") {
         "invite" => {
-            let roles = Vec::from_iter(roles_in(draft, "role").into_iter().map(i32::from));
+            let roles = Vec::from_iter(invited_roles(draft).into_iter().map(i32::from));
+            if roles.is_empty() {
+                return Err(Status::invalid_argument(say!("people-needs-job")));
+            }
             let request = pb::InviteUserRequest {
                 context,
                 name,
@@ -312,6 +388,25 @@ async fn set_roles(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result<
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_invitation_grants_each_role_of_its_jobs_once() {
+        let fields = [("job", "officer"), ("job", "senior"), ("role", "ROLE_CLERK")];
+        let roles = invited_roles(&crate::controls::draft(&fields));
+        let expected = [
+            pb::Role::Clerk,
+            pb::Role::Officer,
+            pb::Role::ImageAnalyst,
+            pb::Role::SeniorOfficer,
+        ];
+        assert_eq!(roles, expected);
+    }
+
+    #[test]
+    fn every_job_and_role_is_described() {
+        assert!(jobs().iter().all(|(.., text)| text.lines().count() == 2));
+        assert!(roles_for_people().all(|role| !role_description(role).is_empty()));
+    }
 
     #[test]
     fn shows_only_permitted_actions_and_escapes_names() {

@@ -1,30 +1,67 @@
-//! The Policies page: drift charts, the list of policies, and a comparison with the active policy.
+//! The Policies page: candidates and their trial run, training, drift charts and the list of policies. A second page
+//! compares a policy with the active one.
 
-use axum::extract::{Form, Path};
+use axum::extract::{Form, Path, Query};
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use tonic::Status;
 
 use crate::api_client::ApiClient;
+use crate::controls::{FormDraft, forbidden};
 use crate::form::Fields;
 use crate::formatting::{
     chart_name, container_number, format_number, hex, person_name, source_display_name, tier_badge, time,
 };
-use crate::frame::{Frame, View, load_error_page, refusal_page, request_id_field};
+use crate::frame::{Frame, View, load_error_page, refusal_page, request_id_field, status_message};
 use crate::language::say;
 
+pub(crate) const PAGE_PATH: &str = "/policies";
 /// The number of drift charts shown initially. The rest are in a collapsed section.
 const VISIBLE_CHARTS: usize = 12;
 
-pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
-    match content(&api, &frame).await {
-        Ok(content) => frame.page(View::Policies, &say!("policies"), "", &content),
-        Err(status) => load_error_page(&status),
-    }
+pub(crate) async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
+    let draft = FormDraft::new(query);
+    show(&api, &frame, &draft, &draft).await
 }
 
-async fn content(api: &ApiClient, frame: &Frame) -> Result<Markup, Status> {
+/// Renders the page with the input to its rollout forms and its training form.
+pub(crate) async fn show(api: &ApiClient, frame: &Frame, rollout: &FormDraft, training: &FormDraft) -> Response {
+    let title = say!("policies");
+    if !frame.may_call("PolicyService/ListPolicies") {
+        return forbidden(frame, View::Policies, &title);
+    }
+    let stored = match Box::pin(drift_and_policies(api, frame)).await {
+        Ok(stored) => stored,
+        Err(status) => return load_error_page(&status),
+    };
+    let (mut sections, mut live_url) = (Vec::new(), "");
+    if frame.may_call("RolloutService/GetRollout") {
+        let (rollout, training) = tokio::join!(
+            Box::pin(crate::rollout::section(api, frame, rollout)),
+            Box::pin(crate::jobs::training::section(api, frame, training))
+        );
+        if training.is_ok() {
+            live_url = crate::jobs::training::LIVE_PATH;
+        }
+        sections.extend([rollout, training]);
+    }
+    let content = html! {
+        header.page-head { h1 { (title) } (crate::jobs::setting_links(frame)) }
+        @if let Some(error) = &rollout.error { (error.render()) }
+        // These sections need a quorum. The rest of the page works without one.
+        @for section in &sections {
+            @match section {
+                Ok(rendered) => { (rendered) }
+                Err(status) => { p.caution { (status_message(status)) } }
+            }
+        }
+        (stored)
+    };
+    frame.page(View::Policies, &title, live_url, &content)
+}
+
+async fn drift_and_policies(api: &ApiClient, frame: &Frame) -> Result<Markup, Status> {
     let policies = api
         .policies()
         .list_policies(pb::ListPoliciesRequest::default())
@@ -47,17 +84,16 @@ async fn content(api: &ApiClient, frame: &Frame) -> Result<Markup, Status> {
     });
     let (visible, collapsed) = sorted_charts.split_at(sorted_charts.len().min(VISIBLE_CHARTS));
     Ok(html! {
-        h1 { (drift_heading(&charts)) }
-        p { (crate::jobs::policy_links(frame)) }
-        section.rule {
+        section.rule #drift {
             header { h2 { (say!("drift")) } span.s.m { (say!("drift-means")) } }
+            p { b { (drift_heading(&charts)) } }
             @if charts.charts.is_empty() { p.m { (say!("nothing-watched")) } } @else {
                 (drift_table(frame, visible, charts.limit_micro_nats))
                 @if !collapsed.is_empty() { details.gap { summary { (say!("and-more", count = collapsed.len())) } (drift_table(frame, collapsed, charts.limit_micro_nats)) } }
             }
         }
         section.rule {
-            header { h2 { (say!("policies")) } span.s.m { @if frame.may_call("RolloutService/GetRollout") { a href="/rollout" { (say!("view-rollout")) } } } }
+            header { h2 { (say!("policies-stored")) } }
             div.wide {
                 table.stack {
                     thead { tr { th { (say!("name")) } th { (say!("since")) } th { (say!("by")) } th { (say!("because")) } th.r { "SHA-256" } } }
@@ -121,7 +157,7 @@ fn drift_row(frame: &Frame, chart: &pb::DriftChart, limit: u32) -> Markup {
             }
             td {
                 @if chart.alarm.is_some() && frame.may_call("PolicyService/ResetChart") {
-                    form.answer method="post" {
+                    form.answer method="post" action=(PAGE_PATH) {
                         (request_id_field())
                         input type="hidden" name="chart" value=(chart.chart);
                         input name="reason" aria-label=(say!("checked-and-found")) placeholder=(say!("what-was-found")) maxlength="512" required;
@@ -137,7 +173,7 @@ fn drift_row(frame: &Frame, chart: &pb::DriftChart, limit: u32) -> Markup {
 pub(crate) async fn comparison_page(api: ApiClient, frame: Frame, Path(digest): Path<String>) -> Response {
     match compare_with_active(&api, &digest).await {
         Ok((name, comparison)) => frame.page(View::Policies, &name, "", &differences(&name, &comparison)),
-        Err(status) => refusal_page(&status, "/policies"),
+        Err(status) => refusal_page(&status, PAGE_PATH),
     }
 }
 
@@ -212,8 +248,8 @@ pub(crate) async fn reset_chart(api: ApiClient, frame: Frame, Form(fields): Form
         reason: fields.get("reason").to_owned(),
     };
     match api.policies().reset_chart(request).await {
-        Ok(_) => Redirect::to("/policies").into_response(),
-        Err(status) => refusal_page(&status, "/policies"),
+        Ok(_) => Redirect::to(PAGE_PATH).into_response(),
+        Err(status) => refusal_page(&status, PAGE_PATH),
     }
 }
 

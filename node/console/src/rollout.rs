@@ -1,33 +1,30 @@
-//! The policy rollout page. It shows the candidate policies with their activation requirements, and the current trial
-//! run. In a shadow run, the candidate is only compared with the active policy. In a canary run, it decides a share of
-//! the containers.
+//! The rollout section of the Policies page. It shows the candidate policies with their activation requirements, and
+//! the current trial run. In a shadow run, the candidate is only compared with the active policy. In a canary run, it
+//! decides a share of the containers.
 
 mod candidates;
 mod run;
 
 use axum::Router;
-use axum::extract::{Form, Query};
+use axum::extract::Form;
 use axum::response::Response;
 use axum::routing::get;
-use maud::html;
+use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::rollout_service_client::RolloutServiceClient;
 
-use crate::Backend;
 use crate::api_client::ApiClient;
-use crate::controls::{FormDraft, FormError, READ_AFTER_WRITE, forbidden, notice, redirect_with_outcome};
+use crate::controls::{FormDraft, FormError, READ_AFTER_WRITE, notice, redirect_with_outcome};
 use crate::formatting::hex;
-use crate::frame::{Frame, View, load_error_page};
+use crate::frame::Frame;
 use crate::language::say;
+use crate::{Backend, policies};
 
+/// Receives this section's forms. A GET request shows the Policies page.
 const PAGE_PATH: &str = "/rollout";
 
 pub(crate) fn routes() -> Router<Backend> {
-    Router::new().route(PAGE_PATH, get(page).post(submit))
-}
-
-async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
-    show(&api, &frame, &FormDraft::new(query)).await
+    Router::new().route(PAGE_PATH, get(policies::page).post(submit))
 }
 
 async fn fetch_state(api: &ApiClient) -> Result<pb::GetRolloutResponse, tonic::Status> {
@@ -43,10 +40,10 @@ async fn fetch_state(api: &ApiClient) -> Result<pb::GetRolloutResponse, tonic::S
 async fn submit(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(String, String)>>) -> Response {
     let mut draft = FormDraft::new(fields);
     match apply_form(&api, &frame, &draft).await {
-        Ok(confirmation) => redirect_with_outcome(PAGE_PATH, confirmation),
+        Ok(confirmation) => redirect_with_outcome(policies::PAGE_PATH, confirmation),
         Err(problem) => {
             draft.error = Some(problem);
-            draft.with_error_status(show(&api, &frame, &draft).await)
+            draft.with_error_status(policies::show(&api, &frame, &draft, &FormDraft::new(Vec::new())).await)
         }
     }
 }
@@ -108,19 +105,9 @@ async fn apply_form(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result
     Ok("started")
 }
 
-async fn show(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Response {
-    let title = say!("rollout-title");
-    if !frame.may_call("RolloutService/GetRollout") {
-        return forbidden(frame, View::Rollout, &title);
-    }
-    let state = match fetch_state(api).await {
-        Ok(state) => state,
-        Err(status) => return load_error_page(&status),
-    };
-    let warnings = match Box::pin(candidates::setting_warnings(api, frame, &state)).await {
-        Ok(warnings) => warnings,
-        Err(status) => return load_error_page(&status),
-    };
+pub(crate) async fn section(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result<Markup, tonic::Status> {
+    let state = fetch_state(api).await?;
+    let warnings = Box::pin(candidates::setting_warnings(api, frame, &state)).await?;
     let confirmation = match draft.get("done") {
         "started" => Some(say!("rollout-done-started")),
         "stopped" => Some(say!("rollout-done-stopped")),
@@ -129,18 +116,12 @@ async fn show(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Response {
         "proposed" => Some(say!("rollout-done-proposed")),
         _ => None,
     };
-    let lanes: Vec<_> = state.observe_only_lanes.iter().map(u32::to_string).collect();
-    let content = html! {
+    Ok(html! {
         (notice(confirmation))
-        @if let Some(problem) = &draft.error { (problem.render()) }
-        h1 { (title) }
         p.gist.typed { (run::summary(&state)) }
-        @if !lanes.is_empty() { p.soon { (say!("rollout-observe-only", lanes = lanes.join(", "))) } }
-        p { (crate::jobs::policy_links(frame)) }
         div.desk {
             @if let Some(run) = &state.rollout { div { (run::show(frame, &state.active_name, run)) } }
             div.out { (candidates::render(frame, &state, &warnings, draft)) }
         }
-    };
-    frame.page(View::Rollout, &title, "", &content)
+    })
 }

@@ -28,8 +28,6 @@ struct CurrentState {
     budget: pb::GetSelectionStatusResponse,
     calls: pb::ListVesselCallsResponse,
     reading_room: pb::GetReadingRoomResponse,
-    /// The policy's activation time, if it lies within the seven-day trend window.
-    policy_since: Option<u64>,
 }
 
 /// Statistics for the last seven days, read from the search index. The index can be unavailable independently of the
@@ -95,10 +93,7 @@ async fn load_current_state(api: &ApiClient, frame: &Frame) -> Result<CurrentSta
         let request = pb::GetReadingRoomRequest::default();
         reading_room = api.reading_room().get_reading_room(request).await?.into_inner();
     }
-    let policy = api.policies().get_policy(pb::GetPolicyRequest::default()).await.ok();
-    let activated = policy.and_then(|response| Some(response.into_inner().record?.activation?.at_ms));
     Ok(CurrentState {
-        policy_since: activated.filter(|at| at + 7 * DAY_MS > frame.now()),
         cases,
         pending_approvals: requests.into_inner().approvals,
         budget,
@@ -188,7 +183,7 @@ fn tiles(frame: &Frame, current: &CurrentState, week: &WeekStats) -> Markup {
         backlog_tile(frame, current, week),
         approvals_tile(frame, current, week),
         vessels_tile(frame, current, week),
-        budget_tile(frame, current, week),
+        scans_tile(&current.budget, week),
         finds_tile(week),
         release_time_tile(week),
     ];
@@ -315,32 +310,30 @@ fn vessels_tile(frame: &Frame, current: &CurrentState, week: &WeekStats) -> Tile
     }
 }
 
-fn budget_tile(frame: &Frame, current: &CurrentState, week: &WeekStats) -> Tile {
-    let day = current.budget.today.unwrap_or_default();
-    let (value, unit, details) = match current.budget.selective {
-        true => (
-            format_number(day.random + day.risk),
-            say!("today-budget-unit", budget = day.budget.round() as u64),
-            phrase!("today-budget-mandatory", count = day.mandatory),
-        ),
-        false => (
-            or_dash(week.latest_value("scans"), format_number),
-            say!("today-scans-unit"),
-            match current.policy_since {
-                Some(since) => phrase!("today-no-budget-since", time = time(since, frame.now())),
-                None => phrase!("today-no-budget"),
-            },
-        ),
-    };
-    Tile {
+/// Builds the tile for the scan budget, or for the number of scans if the policy sets no budget.
+fn scans_tile(selection: &pb::GetSelectionStatusResponse, week: &WeekStats) -> Tile {
+    let scans = Tile {
         id: "budget",
+        title: say!("today-budget-trend"),
+        link: "/equipment".to_owned(),
+        value: or_dash(week.latest_value("scans"), format_number),
+        unit: say!("today-scans-unit"),
+        alert: None,
+        details: Markup::default(),
+        trend: trend(&say!("today-budget-trend"), &week.series("scans"), format_number),
+    };
+    if selection.budget_ppm == 0 {
+        return scans;
+    }
+    let day = selection.today.unwrap_or_default();
+    Tile {
         title: say!("budget-title"),
         link: "/targeting#budget".to_owned(),
-        value,
-        unit,
+        value: format_number(day.random + day.risk),
+        unit: say!("today-budget-unit", budget = day.budget.round() as u64),
         alert: day.exceeded.then(|| phrase!("budget-exceeded")),
-        details: html! { p { (details) } },
-        trend: trend(&say!("today-budget-trend"), &week.series("scans"), format_number),
+        details: html! { p { (say!("today-budget-mandatory", count = day.mandatory)) } },
+        ..scans
     }
 }
 
@@ -446,22 +439,16 @@ mod tests {
     }
 
     #[test]
-    fn budget_tile_shows_activation_time_of_a_recent_policy() {
-        let current = CurrentState {
-            cases: Default::default(),
-            pending_approvals: Vec::new(),
-            budget: Default::default(),
-            calls: Default::default(),
-            reading_room: Default::default(),
-            policy_since: Some(DAY_MS),
-        };
-        let rendered = budget_tile(&Frame::for_test("", &[]), &current, &WeekStats::default())
-            .details
-            .into_string();
-        assert!(
-            rendered.contains("in force since <time") && !rendered.contains("every container"),
-            "{rendered}"
-        );
+    fn the_budget_appears_only_if_the_policy_sets_one() {
+        for budget_ppm in [0, 100_000] {
+            let selection = pb::GetSelectionStatusResponse {
+                selective: true,
+                budget_ppm,
+                ..Default::default()
+            };
+            let title = scans_tile(&selection, &WeekStats::default()).title;
+            assert_eq!(title.contains("budget"), budget_ppm > 0, "{title}");
+        }
     }
 
     #[test]

@@ -192,7 +192,7 @@ async fn a_worker_backs_up_and_trains_and_only_a_person_activates() {
         );
         tokio::time::sleep(Duration::from_secs(1)).await;
     };
-    let (job, digest) = (attribute(&page, "data-job=\""), attribute(&page, "/rollout#policy-"));
+    let (job, digest) = (attribute(&page, "data-job=\""), attribute(&page, "#policy-"));
     let report = console_request(&port, &format!("/policies/training/{job}/report"), None).await;
     assert!(report.contains("content-security-policy: sandbox;") && report.contains(&format!("trained-{job}")));
 

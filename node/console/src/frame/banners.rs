@@ -23,7 +23,7 @@ pub(super) fn status_banners(frame: &Frame) -> Markup {
             } @else if nodes_down > 0 {
                 div.banner role="alert" {
                     b { (say!("nodes-are-silent", count = nodes_down)) }
-                    " " (say!("others-carry-on"))
+                    " " span.roomy { (say!("others-carry-on")) }
                     a href="/cluster" { (say!("see-which")) }
                 }
             }
@@ -37,14 +37,14 @@ pub(super) fn status_banners(frame: &Frame) -> Markup {
             @if let Some(node) = own_node.filter(|node| !node.building_indexes.is_empty()) {
                 div.banner #indexing role="status" {
                     b { (say!("indexing-banner", indexes = index_progress(&node.building_indexes))) }
-                    " " (say!("indexing-banner-means"))
+                    " " span.roomy { (say!("indexing-banner-means")) }
                 }
             }
             @if !status.observe_only_lanes.is_empty() {
                 @let lanes = Vec::from_iter(status.observe_only_lanes.iter().map(u32::to_string));
                 div.banner.practice #observe-only role="status" {
                     b { (say!("pilot-banner", count = lanes.len(), lanes = lanes.join(", "))) }
-                    " " (say!("pilot-banner-means"))
+                    " " span.roomy { (say!("pilot-banner-means")) }
                     @if frame.may_call("PilotService/GetPilotProgress") { a href="/pilot" { (say!("pilot-title")) } }
                 }
             }

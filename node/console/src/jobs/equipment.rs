@@ -67,9 +67,14 @@ async fn show(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result<Respo
         return Ok(forbidden(frame, View::Equipment, &title));
     }
     let (scanners, jobs) = (scanner_table(api, frame).await?, list_jobs(api).await?);
+    let waivers = crate::targeting::scan_waivers(api, frame).await;
     let content = html! {
         h1 { (title) }
-        section.rule { header { h2 { (say!("equipment-scanners")) } } (scanners) }
+        section.rule {
+            header { h2 { (say!("equipment-scanners")) } a href="/lanes" { (say!("equipment-to-lanes")) } }
+            (scanners)
+            (waivers)
+        }
         section.rule {
             header { h2 { (say!("equipment-backups")) } }
             (backup_summary(&jobs))

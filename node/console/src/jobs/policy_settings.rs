@@ -188,7 +188,7 @@ async fn apply_form(
             evaluation: None,
         };
         Box::pin(RolloutServiceClient::new(api.clone()).propose_policy(request)).await?;
-        return Ok(redirect_with_outcome("/rollout", "proposed"));
+        return Ok(redirect_with_outcome(crate::policies::PAGE_PATH, "proposed"));
     }
     let reason = draft.get("reason").to_owned();
     Box::pin(api.policies().activate_policy(pb::ActivatePolicyRequest {

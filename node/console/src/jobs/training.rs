@@ -1,6 +1,6 @@
-//! The page that trains a policy for a target hold rate, and shows the progress and report.
+//! The section of the Policies page that trains a policy for a target hold rate, and shows the progress and report.
 
-use axum::extract::{Form, Path, Query};
+use axum::extract::{Form, Path};
 use axum::http::header::{CONTENT_SECURITY_POLICY, CONTENT_TYPE};
 use axum::response::{IntoResponse as _, Redirect, Response};
 use maud::{Markup, html};
@@ -14,32 +14,24 @@ use crate::formatting::hex;
 use crate::frame::{Frame, View, load_error_page, refusal_page};
 use crate::input_format::{parse_decimal, ppm_as_percent};
 use crate::language::say;
+use crate::policies;
 
+/// Receives this section's forms. A GET request shows the Policies page.
 pub(super) const PAGE_PATH: &str = "/policies/training";
-pub(super) const LIVE_PATH: &str = "/live/training";
+pub(crate) const LIVE_PATH: &str = "/live/training";
 const DEFAULT_HOLD_RATE_PERCENT: &str = "10";
 /// The report's HTML comes from the worker, so it is sandboxed: a separate origin, and no scripts, forms or network
 /// access.
 const REPORT_CSP: &str =
     "sandbox; default-src 'none'; img-src data:; style-src 'unsafe-inline'; frame-ancestors 'none'; base-uri 'none'";
 
-pub(super) async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
-    show(&api, &frame, &FormDraft::new(query))
-        .await
-        .unwrap_or_else(|status| load_error_page(&status))
-}
-
 pub(super) async fn submit(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(String, String)>>) -> Response {
     let mut draft = FormDraft::new(fields);
     match apply_form(&api, &frame, &draft).await {
-        Ok(()) => Redirect::to(PAGE_PATH).into_response(),
+        Ok(()) => Redirect::to(policies::PAGE_PATH).into_response(),
         Err(error) => {
             draft.error = Some(error);
-            draft.with_error_status(
-                show(&api, &frame, &draft)
-                    .await
-                    .unwrap_or_else(|status| load_error_page(&status)),
-            )
+            draft.with_error_status(policies::show(&api, &frame, &FormDraft::new(Vec::new()), &draft).await)
         }
     }
 }
@@ -61,7 +53,7 @@ pub(super) async fn report(api: ApiClient, frame: Frame, Path(job): Path<u64>) -
     ];
     match job_client(&api).get_job_report(pb::GetJobReportRequest { job }).await {
         Ok(report) => (headers, crate::training_report::translate(&report.get_ref().html)).into_response(),
-        Err(status) => refusal_page(&status, PAGE_PATH),
+        Err(status) => refusal_page(&status, policies::PAGE_PATH),
     }
 }
 
@@ -96,34 +88,32 @@ async fn apply_form(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result
     Ok(())
 }
 
-async fn show(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result<Response, Status> {
-    let title = say!("training-title");
-    if !frame.may_call("RolloutService/GetRollout") {
-        return Ok(forbidden(frame, View::Policies, &title));
-    }
+pub(crate) async fn section(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result<Markup, Status> {
     let jobs = list_jobs(api).await?;
     let rate = match draft.get("hold_rate") {
         "" => DEFAULT_HOLD_RATE_PERCENT,
         entered => entered,
     };
-    let content = html! {
-        h1 { (title) }
-        p.m { (say!("training-means")) }
-        @if frame.may_call("JobService/RequestTraining") {
-            div.out.gap {
-                form.stacked method="post" action=(PAGE_PATH) {
+    // The redirect keeps the fragment, so the browser returns to this section.
+    let action = format!("{PAGE_PATH}#training");
+    Ok(html! {
+        section.rule #training {
+            header { h2 { (say!("training-title")) } }
+            p.m.out { (say!("training-means")) }
+            @if frame.may_call("JobService/RequestTraining") {
+                form.answer.gap method="post" action=(action) {
                     (draft.error_and_request_id())
                     label { span { (say!("training-rate")) } input type="number" name="hold_rate" value=(rate) min="0.01" max="50" step="0.01" required; }
                     (draft.select("quick", &say!("training-depth"), &[("", say!("training-full")), ("1", say!("training-quick"))]))
                     (frame.name_field())
-                    div { button { (say!("training-start")) } }
+                    button { (say!("training-start")) }
                 }
-            }
-            (cancel_form(PAGE_PATH))
+                (cancel_form(&action))
+            } @else if let Some(error) = &draft.error { (error.render()) }
+            h3.gap { (say!("training-runs")) }
+            (job_table(frame, &jobs, true))
         }
-        section.rule { header { h2 { (say!("training-runs")) } } (job_table(frame, &jobs, true)) }
-    };
-    Ok(frame.page(View::Policies, &title, LIVE_PATH, &content))
+    })
 }
 
 /// Formats a share as a percentage, rounded to one decimal.
@@ -144,7 +134,8 @@ pub(super) fn render_result(frame: &Frame, job: &pb::Job) -> Markup {
             @if frame.may_call("JobService/GetJobReport") {
                 a href=(format!("{PAGE_PATH}/{}/report", job.id)) { (say!("training-report")) }
             } @else { span.m { (say!("training-report-restricted")) } }
-            " · " a href=(format!("/rollout#policy-{}", hex(&result.policy_sha256))) { (say!("training-roll-out")) }
+            // The query makes the browser load the page again, because the candidate is newer than the open page.
+            " · " a href=(format!("/policies?job={}#policy-{}", job.id, hex(&result.policy_sha256))) { (say!("training-roll-out")) }
         }
     }
 }

@@ -72,8 +72,8 @@ pub(super) fn render(
     let required = state.requirements.unwrap_or_default();
     html! {
         @for (candidate, warning) in state.candidates.iter().zip(warnings) { (panel(frame, state, candidate, warning.as_deref(), draft)) }
-        section.panel {
-            h2 { (say!("rollout-how-title")) }
+        details.more {
+            summary { (say!("rollout-how-title")) }
             @if required == pb::RolloutRequirements::default() { p { (say!("rollout-no-checkpoints")) } }
             dl.kv.s {
                 dt { (say!("rollout-how-propose")) } dd { code { "portcullis policy propose" } }
@@ -172,6 +172,8 @@ fn panel(
         .filter(|run| run.state() == pb::RolloutState::Running);
     let may_start = frame.may_call("RolloutService/StartRollout")
         && running.is_none_or(|run| run.policy_sha256 == candidate.policy_sha256);
+    // An office with one lane is offered a canary only after it has started one on the command line.
+    let uses_canaries = frame.has_several_lanes() || state.rollout.as_ref().is_some_and(|run| run.canary.is_some());
     let hidden_fields = |action: &str| [("do", action.to_owned()), ("policy", digest.clone())];
     let submitted = Some(draft).filter(|draft| draft.get("do") == "canary" && draft.get("policy") == digest);
     html! {
@@ -196,7 +198,7 @@ fn panel(
             @if may_start && running.is_none_or(|run| run.canary.is_some()) {
                 details.more { summary { (say!("rollout-run-shadow")) } (reason_form(frame, PAGE_PATH, &hidden_fields("shadow"), &say!("rollout-start-shadow"))) }
             }
-            @if may_start && candidate.unmet.is_empty() {
+            @if may_start && uses_canaries && candidate.unmet.is_empty() {
                 details.more open[submitted.is_some()] {
                     summary { (say!("rollout-run-canary")) }
                     (canary_form(frame, &hidden_fields("canary"), submitted.unwrap_or(&default_canary_draft(candidate))))
@@ -278,6 +280,22 @@ mod tests {
                 parse_canary(&draft(&[&[change], &fields[..]].concat())).is_err(),
                 "{change:?}"
             );
+        }
+    }
+
+    #[test]
+    fn one_lane_is_offered_a_canary_only_after_it_has_run_one() {
+        let frame = Frame::for_test("person/ada", &["RolloutService/StartRollout"]);
+        for (canary, is_offered) in [(None, false), (Some(pb::Canary::default()), true)] {
+            let state = pb::GetRolloutResponse {
+                rollout: Some(pb::Rollout {
+                    canary,
+                    ..Default::default()
+                }),
+                ..Default::default()
+            };
+            let rendered = panel(&frame, &state, &pb::PolicyCandidate::default(), None, &draft(&[])).into_string();
+            assert_eq!(rendered.contains("Start canary"), is_offered, "{rendered}");
         }
     }
 

@@ -7,12 +7,10 @@ use crate::formatting::{format_number, format_one_decimal};
 use crate::input_format::ppm_as_percent;
 use crate::language::say;
 
+/// Renders nothing unless the policy sets a budget.
 pub(super) fn panel(status: &pb::GetSelectionStatusResponse) -> Markup {
     html! {
-        section.panel #budget {
-            h2 { (say!("budget-title")) }
-            @if status.selective { (usage(status)) } @else { p { (say!("budget-none", policy = &status.policy_name)) } }
-        }
+        @if status.budget_ppm > 0 { section.panel #budget { h2 { (say!("budget-title")) } (usage(status)) } }
     }
 }
 

@@ -120,7 +120,7 @@ photo-none-chosen = Wählen Sie mindestens ein Foto aus.
 ## Risikoauswahl
 
 targeting-title = Risikoauswahl
-holds-tab = Sperren und Budget
+holds-tab = Sperren
 holds-title = Gesperrte Container und Konnossemente
 holds-none = Nichts ist gesperrt.
 holds-new = Container sperren
@@ -154,7 +154,6 @@ approvals-done-requested = Der Antrag ist protokolliert. Er wirkt erst, wenn ein
 approvals-done = Zugestimmt. Über einen angehaltenen Container muss weiterhin im Fall entschieden werden.
 approvals-unknown = Diese Aktion ist unbekannt. Laden Sie die Seite neu.
 budget-title = Heutiges Scan-Budget
-budget-none = Die Richtlinie „{ $policy }“ hat kein Budget: Jeder Container wird durchleuchtet.
 budget-used = Bisher { $used } von { $budget } Durchleuchtungen verbraucht
 budget-exceeded = Schon die Pflichtkontrollen übersteigen das Budget.
 budget-today = Heute
@@ -419,7 +418,6 @@ trader-means = Namen, die sich nur in Großschreibung, Akzenten, Leer- und Satzz
 
 ## Einführung
 
-rollout-title = Einführung von Richtlinien
 rollout-none = Die Richtlinie „{ $active }“ entscheidet über jeden Container. Bisher lief kein Kandidat.
 rollout-shadow-runs = „{ $name }“ läuft im Schattenbetrieb und wird nur verglichen. „{ $active }“ entscheidet über jeden Container.
 rollout-canary-runs = Im Probebetrieb entscheidet „{ $name }“ über { $share } der Container, „{ $active }“ über die übrigen.
@@ -428,7 +426,6 @@ rollout-rolled-back-high = „{ $name }“ hat zu viele Container angehalten und
 rollout-rolled-back-low = „{ $name }“ hat zu wenige Container angehalten und wurde automatisch zurückgenommen. „{ $active }“ entscheidet über jeden Container.
 rollout-activated = Der letzte Lauf endete mit der Aktivierung von „{ $name }“. „{ $active }“ entscheidet über jeden Container.
 rollout-ended = Der Lauf von „{ $name }“ ist beendet. „{ $active }“ entscheidet über jeden Container.
-rollout-observe-only = Spuren im Beobachtungsbetrieb, ohne Schrankenbefehle: { $lanes }
 rollout-shadow-run = Schattenbetrieb
 rollout-canary-run = Probebetrieb
 rollout-active-then = Damalige Richtlinie

@@ -171,7 +171,6 @@ to-the-content = Zum Inhalt springen
 view-examinations = Beschau
 view-targeting = Risikoauswahl
 view-vessels = Schiffe
-view-rollout = Einführung
 more-views = Mehr
 seek = Suchen
 seek-what = Container, Verschluss, Firma, Ware

@@ -120,7 +120,7 @@ photo-none-chosen = Choose at least one photo.
 ## Targeting
 
 targeting-title = Targeting
-holds-tab = Holds and budget
+holds-tab = Holds
 holds-title = Containers and bills on hold
 holds-none = Nothing is on hold.
 holds-new = Put a container on hold
@@ -154,7 +154,6 @@ approvals-done-requested = The request is logged. Nothing changes until a second
 approvals-done = Approved. A container that is held or under review still needs a decision on its case.
 approvals-unknown = This action is unknown. Reload the page.
 budget-title = Today's scan budget
-budget-none = Policy “{ $policy }” has no budget: every container is scanned.
 budget-used = { $used } of { $budget } scans used so far
 budget-exceeded = Mandatory selections alone exceed the budget.
 budget-today = Today
@@ -419,7 +418,6 @@ trader-means = Names that differ only in case, accents, spaces and punctuation c
 
 ## Rollout
 
-rollout-title = Policy rollout
 rollout-none = Policy “{ $active }” decides every container. No candidate has run yet.
 rollout-shadow-runs = “{ $name }” runs in shadow and is only compared. “{ $active }” decides every container.
 rollout-canary-runs = As a canary, “{ $name }” decides { $share } of the containers. “{ $active }” decides the rest.
@@ -428,7 +426,6 @@ rollout-rolled-back-high = “{ $name }” was rolled back automatically because
 rollout-rolled-back-low = “{ $name }” was rolled back automatically because it held too few containers. “{ $active }” decides every container.
 rollout-activated = The last run ended with the activation of “{ $name }”. “{ $active }” decides every container.
 rollout-ended = The run of “{ $name }” has ended. “{ $active }” decides every container.
-rollout-observe-only = Observe-only lanes, which send no barrier orders: { $lanes }
 rollout-shadow-run = Shadow run
 rollout-canary-run = Canary run
 rollout-active-then = Policy at the time

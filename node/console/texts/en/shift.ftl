@@ -141,7 +141,6 @@ to-the-content = Skip to content
 view-examinations = Examinations
 view-targeting = Targeting
 view-vessels = Vessels
-view-rollout = Rollout
 more-views = More
 seek = Search
 seek-what = Container, seal, trader, goods
