@@ -230,7 +230,7 @@ async fn marks_keys_and_thin_objects_work_in_chromium_and_firefox_with_a_private
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: pilot"]
 async fn one_administrator_and_two_officers_run_a_pilot_from_setup_to_enforcement() {
-    play_pilot("month").await;
+    play_pilot("month", "fr").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -240,11 +240,11 @@ async fn an_office_scans_one_container_in_ten_with_a_guard_and_a_broken_scanner(
         .into_iter()
         .all(|program| find_program_or_skip(program).is_some())
     {
-        play_pilot("listed").await;
+        play_pilot("listed", "en").await;
     }
 }
 
-async fn play_pilot(story: &str) {
+async fn play_pilot(story: &str, language: &str) {
     let (Some(tools), Some(_)) = (BrowserTools::find().await, find_program_or_skip("certutil")) else {
         return;
     };
@@ -254,7 +254,8 @@ async fn play_pilot(story: &str) {
     let mut command = Command::new(tools.python);
     command
         .args(["-B", script, env!("CARGO_BIN_EXE_portcullis")])
-        .args(["--story", story, "--chromium", &tools.browser, "--scans"])
+        .args(["--story", story, "--language", language])
+        .args(["--chromium", &tools.browser, "--scans"])
         .arg(data.join("scans"))
         .args(find_program_or_skip("firefox-esr").map(|path| format!("--firefox={path}")));
     assert!(command.status().await.unwrap().success());

@@ -1,10 +1,12 @@
 """An officer's browser, and the checks that every page of the web console must pass."""
 
 import ctypes
+import re
 import sys
 from dataclasses import dataclass
 
 from axe_playwright_python.sync_playwright import Axe  # type: ignore[import-untyped]
+from catalogue import like, say
 from playwright.sync_api import Browser, Locator, Page, Response, expect
 
 PR_CAPBSET_DROP, CAP_SYS_NICE = 24, 23
@@ -13,6 +15,13 @@ PHONE, DESKTOP = 390, 1280
 MARKUP = '<b id="injected">=1+1</b>'
 # The hash of `body {}`, which Playwright inserts for a screenshot. Firefox reports the blocked style as a page error.
 SCREENSHOT_STYLE = "sha256-YjaKGiklmzC6wjXA513HAMmzus8VE61XCOT+SmwNZWA="
+# The views that share an entry of the top bar.
+SECTIONS = [
+    ["/today", "/reports", "/pilot"],
+    ["/queue", "/examinations"],
+    ["/uploads", "/vessels", "/gate"],
+    ["/people", "/equipment", "/policies", "/cluster", "/log", "/first-steps"],
+]
 
 
 def keep_priority() -> None:
@@ -56,17 +65,23 @@ class Officer:
         self.press("Log in")
         self.sees("header.bar", "Log out")
 
-    def navigate(self, view: str) -> None:
-        """Opens a view from the top bar, or from its menu."""
-        bar = self.page.locator("header.bar nav")
-        link = bar.get_by_role("link", name=view)
+    def navigate(self, path: str) -> None:
+        """Opens a view by links alone: from the top bar or its menu, a section's tabs, or the footer."""
+        link = self.page.locator(f":is(header.bar nav, .section-tabs, .foot) a[href='{path}']")
         if link.count() == 0:
-            bar.get_by_text("More").click()
+            section = next(paths for paths in SECTIONS if path in paths)
+            self.click_link(self.page.locator(", ".join(f"header.bar nav a[href='{one}']" for one in section)))
+        self.click_link(link)
+
+    def click_link(self, links: Locator) -> None:
+        visible = links.locator("visible=true")
+        if visible.count() == 0:
+            self.page.click("header.bar .menu summary")
         with self.page.expect_navigation() as navigation:
-            link.click()
+            visible.first.click()
         self.assert_available(navigation.value)
 
-    def sees(self, selector: str, text: str) -> None:
+    def sees(self, selector: str, text: str | re.Pattern[str]) -> None:
         expect(self.page.locator(selector).first).to_contain_text(text)
 
     def check(self) -> None:
@@ -82,12 +97,12 @@ class Officer:
         """Fills in the decision form and signs it, by keyboard from the submit button on."""
         panel = self.page.locator("#decide")
         if panel.locator("#further:not([open])").count() > 0:
-            panel.get_by_text("Further actions").click()
+            panel.get_by_text(say("further-actions")).click()
         panel.get_by_role("radio", name=decision).check()
         panel.locator("[name=code]").select_option(label=reason)
         panel.locator("[name=reason]").fill(MARKUP)
-        panel.get_by_role("button", name="Check and sign").press("Enter")
+        panel.get_by_role("button", name=say("check-and-sign")).press("Enter")
         with self.page.expect_navigation() as navigation:
-            self.page.get_by_role("button", name="Sign", exact=True).press("Enter")
+            self.page.get_by_role("button", name=say("sign"), exact=True).press("Enter")
         self.assert_available(navigation.value)
-        self.sees("main", "Signed")
+        self.sees("main", re.compile(f"{like('signed-done').pattern}|{like('signed-awaits').pattern}"))

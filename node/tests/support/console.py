@@ -18,7 +18,7 @@ from browser import DESKTOP, MARKUP, PHONE, Officer, keep_priority
 from image_tools import use_image_tools
 from playwright.sync_api import Browser, FilePayload, expect, sync_playwright
 
-VIEWS = ["Today", "Vessels", "Lanes", "Alarms", "Policies", "Rollout", "Cluster", "Log"]
+VIEWS = ["/today", "/vessels", "/lanes", "/alarms", "/policies", "/cluster", "/log"]
 PHOTO_MAX = 16 << 20
 
 
@@ -39,7 +39,7 @@ def png() -> bytes:
 
 def hold(ana: Officer, container: str) -> str:
     """Acts on the tip-off, waits for the scan, and returns the address of the case."""
-    ana.navigate("Targeting")
+    ana.navigate("/targeting")
     form = ana.page.locator("form#hold")
     form.locator("[name=container]").fill(container[:-1] + str((int(container[-1]) + 1) % 10))
     form.locator("[name=reason]").fill(f"Tip-off {MARKUP}")
@@ -53,7 +53,7 @@ def hold(ana: Officer, container: str) -> str:
     ana.press("Place hold")
     ana.sees("#holds", f"Tip-off {MARKUP}")
     ana.check()
-    ana.navigate("Queue")
+    ana.navigate("/queue")
     row = ana.page.locator("#cases tr", has_text=container)
     expect(row.locator(".tier")).to_be_visible(timeout=120_000)
     ana.sees("#cases tbody tr", "Radiation")
@@ -95,7 +95,7 @@ def review(ana: Officer, container: str, case: str) -> None:
 
 def examine(ana: Officer, unscripted: Officer, container: str) -> None:
     """Records a find with a photo. Scripts shrink photos, so the limits are tried without them."""
-    ana.navigate("Examinations")
+    ana.navigate("/examinations")
     ana.check()
     with ana.page.expect_navigation():
         ana.page.locator("main a", has_text=container).first.click()

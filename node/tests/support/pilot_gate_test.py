@@ -33,7 +33,7 @@ class Gate:
         expect(self.guard.page.locator(GO)).to_be_visible()
 
     def hold(self, number: str) -> None:
-        self.officer.navigate("Targeting")
+        self.officer.navigate("/targeting")
         self.officer.submit("Place hold", {"container": number, "reason": "informant"})
 
     def shows(self, picture: str, text: str) -> None:
@@ -47,8 +47,8 @@ def open_gate(site: Site, browser: Browser, pictures: Path) -> Gate:
     console = site.summary["console"]
     admin, guard = (User.open(browser, console, Account(name), None) for name in (ADMINISTRATOR, "gus"))
     admin.enrol(site.summary["url"])
-    admin.navigate("People")
-    admin.page.check("#invite [value=ROLE_GUARD]")
+    admin.navigate("/people")
+    admin.page.check("#invite [name=job][value=guard]")
     admin.submit("Create invitation", {"name": "gus", "terminal": "T1"})
     guard.enrol(admin.page.input_value("#invitation"))
     guard.width = PHONE
@@ -69,7 +69,7 @@ def an_observing_office_stops_only_holds_and_typing_errors(gate: Gate) -> None:
     assert look_up(page, "msku 123456 6") == "stop"
     gate.shows("mistyped", "check digit is wrong")
     assert look_up(page, MARKUP) == "stop"
-    gate.officer.navigate("Pilot")
+    gate.officer.navigate("/pilot")
     gate.officer.follow("Switch lane 1 to enforcement")
     gate.officer.submit("Switch lane 1 to enforcement", {"reason": "week 4"})
     assert look_up(page, UNLISTED) == "stop"
@@ -117,7 +117,7 @@ def a_hold_reaches_open_pages_and_refuses_the_exit(gate: Gate) -> None:
     assert press(stale, "Record exit") == "stop"
     expect(stale.locator("main")).to_contain_text("was not recorded")
     stale.close()
-    gate.officer.navigate("Alarms")
+    gate.officer.navigate("/alarms")
     expect(gate.officer.page.locator("main")).not_to_contain_text(HELD)
     gate.guard.unfold("It has left anyway")
     assert press(page, "Report the exit to customs") == "stop"
@@ -129,7 +129,7 @@ def a_slip_survives_the_login_and_serves_one_exit(gate: Gate) -> None:
     gate.release(RETURNING)
     case = f"/case/{page.input_value('[name=visit]')}"
     for file, name in (("longest.pdf", f"{MARKUP} ".ljust(120, "W")), ("slip.pdf", OFFICE)):
-        officer.navigate("People")
+        officer.navigate("/people")
         officer.submit("Save name", {"office": name})
         officer.visit(case)
         address = print_slip(officer.page, gate.pictures / file)
@@ -164,7 +164,7 @@ def without_javascript_only_the_exit_confirms(gate: Gate) -> None:
 
 def main(chromium: str, program: str, pictures: str = "") -> None:
     expect.set_options(timeout=1000 * TIMEOUT_S)
-    options = ["--scan", "listed", "--role", "senior-officer", "--office", OFFICE]
+    options = ["--scan", "listed", "--role", "clerk,senior-officer", "--office", OFFICE]
     with (
         tempfile.TemporaryDirectory() as folder,
         installed(Path(program).resolve(), Path(folder), options) as site,

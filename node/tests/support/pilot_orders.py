@@ -32,7 +32,7 @@ def upload_manifest(office: Office, containers: list[str]) -> None:
 
 
 def report_gate_outs(office: Office, containers: list[str]) -> None:
-    office.admin.navigate("Uploads")
+    office.admin.navigate("/uploads")
     office.admin.submit("Preview gate-outs", {"numbers": "\n".join(containers)})
     office.admin.press("Confirm gate-outs")
     expect(office.admin.page.locator("#upload-results tbody tr")).to_have_count(len(containers))
@@ -42,12 +42,12 @@ def enrol_the_guard(office: Office) -> None:
     admin = office.admin
     assert admin.page.context.browser
     office.guard = User.open(admin.page.context.browser, admin.base, Account("gil"), None)
-    office.guard.enrol(admin.invite("gil", ["ROLE_GUARD"]))
+    office.guard.enrol(admin.invite("gil", "guard"))
 
 
 def order_before_the_manifest(office: Office) -> None:
     admin = office.admin
-    admin.navigate("Uploads")
+    admin.navigate("/uploads")
     admin.submit("Preview scan orders", {"numbers": f"{SCANNED.lower()}\n{UNSCANNED}\n{MISTYPED}\n{MARKUP}"})
     admin.sees(f"#orders tr:has([value={SCANNED}]:checked)", "No manifest yet")
     admin.sees(f"#orders tr:has([value={MISTYPED}]:not(:checked))", "typing error")
@@ -73,7 +73,7 @@ def a_real_manifest_leaves_unscanned(office: Office) -> None:
     admin, gone = office.admin, ["EXLU1000037", "EXLU1000042", "EXLU1000079"]
     admin.change_scan_scope("listed", "all")
     content = (office.test_data / "asycuda-manifest/barbados-1-manifest.xml").read_bytes()
-    admin.navigate("Uploads")
+    admin.navigate("/uploads")
     admin.submit("Preview list", {}, FilePayload(name="manifest.xml", mimeType="text/xml", buffer=content))
     admin.press("Confirm list")
     cases = [admin.page.locator("#upload-results a", has_text=one).first.get_attribute("href") or "" for one in gone]
@@ -86,12 +86,12 @@ def a_real_manifest_leaves_unscanned(office: Office) -> None:
 
 def enforce_and_order_after_the_manifest(office: Office) -> None:
     senior, guard, switch = office.senior, office.guard.page, "Switch lane 1 to enforcement"
-    senior.navigate("Pilot")
+    senior.navigate("/pilot")
     senior.follow(switch)
     senior.submit(switch, {"reason": "week 4"})
     upload_manifest(office, ENFORCED)
     eventually("the manifest alone releases it", lambda: look_up(guard, WAIVED) == "go")
-    senior.navigate("Targeting")
+    senior.navigate("/targeting")
     senior.follow("Scan orders")
     senior.submit("Preview scan orders", {}, csv_file("orders", [["N° conteneur"], [WAIVED], [HELD], [SCANNED]]))
     senior.sees(f"#orders tr:has([value={WAIVED}]:checked)", "revokes that release")
@@ -104,7 +104,7 @@ def enforce_and_order_after_the_manifest(office: Office) -> None:
 def the_scanner_breaks(office: Office) -> None:
     officer, senior, guard = office.officer, office.senior, office.guard.page
     office.site.run("lane", "close", "1", "--reason", "the tube has failed")
-    officer.navigate("Targeting")
+    officer.navigate("/targeting")
     officer.submit("Place hold", {"container": HELD, "reason": "informant"})
     propose_waiver(officer)
     assert look_up(guard, WAIVED) == "stop"

@@ -1,4 +1,4 @@
-"""Saves the pages of the pilot's test at two sizes in both languages, and notes those that are too wide."""
+"""Saves the pages of the pilot's test at two sizes in its language and German, and notes those that are too wide."""
 
 import re
 from collections.abc import Iterator
@@ -7,22 +7,26 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from urllib.parse import urlsplit
 
+import catalogue
 from playwright.sync_api import Page, expect
 
 # The last is the size at which the test goes on.
 SIZES = [(1920, 1080), (1280, 800)]
-LANGUAGE_COOKIE = "portcullis-language"
 # Forms that store nothing, and forms whose codes work only once. All others are idempotent.
 PREVIEWS = ("/uploads/list", "/uploads/orders", "/uploads/gate-outs", "/pilot/results/preview")
 CREDENTIALS = ("/enrol", "/login", "/me/")
 
 
+def set_language(page: Page, origin: str, code: str) -> None:
+    page.context.add_cookies([{"name": catalogue.LANGUAGE_COOKIE, "value": code, "url": origin}])
+
+
 @contextmanager
 def in_german(page: Page) -> Iterator[None]:
     origin = f"https://{urlsplit(page.url).netloc}"
-    page.context.add_cookies([{"name": LANGUAGE_COOKIE, "value": "de", "url": origin}])
+    set_language(page, origin, "de")
     yield
-    page.context.clear_cookies(name=LANGUAGE_COOKIE)
+    set_language(page, origin, catalogue.language)
 
 
 @dataclass

@@ -34,7 +34,7 @@ ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.sta
 
 
 def csv_file(name: str, rows: list[list[str]]) -> FilePayload:
-    """As a German Excel saves it."""
+    """As a French or German Excel saves it."""
     text = io.StringIO()
     csv.writer(text, delimiter=";").writerows(rows)
     return {"name": f"{name}.csv", "mimeType": "text/csv", "buffer": text.getvalue().encode("utf-8-sig")}
@@ -146,7 +146,7 @@ class Site:
 def installed(program: Path, folder: Path, more_options: list[str]) -> Iterator[Site]:
     """Runs `setup` in the foreground. The services log to `setup.log` in the folder."""
     port = free_port()
-    options = f"--address 127.0.0.1 --port {port} --time-zone Europe/Berlin --admin {ADMINISTRATOR} --role clerk"
+    options = f"--address 127.0.0.1 --port {port} --time-zone Europe/Berlin --admin {ADMINISTRATOR}"
     command = [str(program), "setup", "--dir", "site", *options.split(), *more_options]
     log_path = folder / "setup.log"
     with (

@@ -10,11 +10,12 @@ from collections.abc import Iterator
 from contextlib import closing, contextmanager, suppress
 from pathlib import Path
 
+import catalogue
 import pilot_orders
 from browser_launch import launch
 from pilot_screenshots import Screenshots
 from pilot_site import ADMINISTRATOR, Site, installed
-from pilot_steps import STEPS, Office, choose_scans
+from pilot_steps import LISTS, STEPS, Office, choose_scans
 from pilot_user import TIMEOUT_S, Account, User
 from playwright.sync_api import Error, Playwright, expect, sync_playwright
 
@@ -28,6 +29,7 @@ def parse_arguments() -> argparse.Namespace:
     chromium = shutil.which("chromium-headless-shell") or shutil.which("chromium")
     parser.add_argument("binary", type=Path, help="the portcullis executable")
     parser.add_argument("--story", choices=STORIES, default="month", help="listed: an office that scans one in ten")
+    parser.add_argument("--language", choices=LISTS, default="en", help="of the console and the lists, for the month")
     parser.add_argument("--scans", type=Path, default=scans, help="directory of real scans, with labels.csv")
     parser.add_argument("--chromium", default=chromium, required=not chromium, help="path of Chromium")
     parser.add_argument("--firefox", default=shutil.which("firefox-esr"), help="path of Firefox")
@@ -97,6 +99,7 @@ def play(playwright: Playwright, site: Site, arguments: argparse.Namespace) -> l
 
 def main() -> None:
     arguments = parse_arguments()
+    catalogue.language = arguments.language
     if not (arguments.scans / "labels.csv").is_file():
         print(f"SKIPPED: the pilot needs real scans, and {arguments.scans} has no labels.csv")
         return

@@ -8,8 +8,10 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import ClassVar
 
+import catalogue
 from browser import DESKTOP, MARKUP, Officer
-from pilot_screenshots import Screenshots
+from catalogue import like, say
+from pilot_screenshots import Screenshots, set_language
 from playwright.sync_api import Browser, FilePayload, Locator, Response, expect
 from reading_port import SHEET, keys, send, shown
 
@@ -51,6 +53,7 @@ class User(Officer):
     def open(cls, browser: Browser, base: str, account: Account, screenshots: Screenshots | None) -> "User":
         page = Officer.arrive(browser, base, DESKTOP).page
         page.context.set_default_timeout(1000 * TIMEOUT_S)
+        set_language(page, base, catalogue.language)
         return cls(page, base, DESKTOP, account, screenshots)
 
     def assert_available(self, answer: Response | None) -> None:
@@ -74,12 +77,11 @@ class User(Officer):
         self.load(path)
         self.inspect()
 
-    def navigate(self, view: str) -> None:
-        """The way to a view must be in this user's top bar, or in its menu."""
+    def navigate(self, path: str) -> None:
         User.last_active = self
-        path = self.page.locator("header.bar nav a", has_text=view).first.get_attribute("href")
-        assert path
-        self.visit(path)
+        if self.screenshots:
+            self.screenshots.leave(self.page)
+        super().navigate(path)
 
     def follow(self, name: str) -> None:
         with self.page.expect_navigation() as navigation:
@@ -96,14 +98,15 @@ class User(Officer):
             self.load(path)
         self.inspect()
 
-    def fill(self, form: str, values: dict[str, str]) -> Locator:
+    def fill(self, form: str | Locator, values: dict[str, str]) -> Locator:
+        found = self.page.locator(form) if isinstance(form, str) else form
         for name, value in values.items():
-            self.page.locator(f"{form} [name={name}]").fill(value)
-        return self.page.locator(form)
+            found.locator(f"[name={name}]").fill(value)
+        return found
 
     def submit(self, button: str, values: dict[str, str], file: FilePayload | None = None) -> None:
         """Fills in and sends the visible form that has this button."""
-        form = self.fill(f"form:has(button:text-is('{button}'):visible)", values)
+        form = self.fill(self.page.locator("form", has=self.page.get_by_role("button", name=button, exact=True)), values)
         if file and self.screenshots:
             # The German screenshot sends the form again, which works only with a file on disk.
             path = self.screenshots.folder / file["name"]
@@ -122,7 +125,7 @@ class User(Officer):
         expect(self.page.locator("[name=name]")).to_have_value(account.name)
         account.key = self.page.inner_text("#totp-key")
         passwords = {"new-password": account.password, "repeated": account.password}
-        self.submit("Save", {**passwords, "new-code": account.code()})
+        self.submit(say("account-save"), {**passwords, "new-code": account.code()})
         self.keep_recovery_codes()
 
     def keep_recovery_codes(self) -> None:
@@ -134,33 +137,39 @@ class User(Officer):
 
     def log_in_with(self, code: str) -> None:
         self.visit("/login")
-        self.submit("Log in", {"name": self.account.name, "password": self.account.password, "code": code})
+        self.submit(say("log-in"), {"name": self.account.name, "password": self.account.password, "code": code})
         self.sees(".who", self.account.name)
 
-    def invite(self, name: str, roles: list[str]) -> str:
-        self.navigate("People")
-        for role in roles:
-            self.page.check(f"#invite [value={role}]")
-        self.submit("Create invitation", {"name": name})
+    def invite(self, name: str, job: str) -> str:
+        """Follows the first step that asks for this job, if there is one."""
+        self.navigate("/first-steps")
+        step = self.page.locator(f"#step-{job} a")
+        if step.count():
+            self.click_link(step)
+            expect(self.page.locator("#invite :checked")).to_have_value(job)
+        else:
+            self.navigate("/people")
+            self.page.check(f"#invite [name=job][value={job}]")
+        self.submit(say("people-create-link"), {"name": name})
         return self.page.input_value("#invitation")
 
     def upload_list(self, file: FilePayload, count: int, purpose: str = "") -> dict[str, str]:
         """Returns the path of each container's new case."""
-        self.navigate("Uploads")
-        self.submit("Preview list", {}, file)
+        self.navigate("/uploads")
+        self.submit(say("upload-list-preview"), {}, file)
         expect(self.page.locator("#upload-preview tbody tr", has_text=MARKUP)).to_have_count(count)
         if purpose:
             self.page.check(f"#order-choice [value={purpose}]")
-        self.press("Confirm list")
-        expect(self.page.locator("#upload-summary")).to_have_text(f"New case: {count}")
+        self.press(say("upload-list-confirm"))
+        expect(self.page.locator("#upload-summary")).to_have_text(f"{say('upload-row-new')}: {count}")
         links = self.page.locator("#upload-results a.case-link").all()
         assert len(links) == count
         return {link.text_content() or "": link.get_attribute("href") or "" for link in links}
 
     def read(self, containers: Iterable[str], suspicious: str = "") -> None:
         """Reads exactly these containers' images, in the order of their allocation."""
-        self.navigate("Reading")
-        self.press("Start duty")
+        self.navigate("/reading")
+        self.press(say("room-start-duty"))
         unread = set(containers)
         while unread:
             container = shown(self)
@@ -174,7 +183,7 @@ class User(Officer):
             if self.screenshots and not unread:
                 self.screenshots.arrive(self.page, "GET", "image")
             send(self, "Enter" if container == suspicious else "c Enter")
-        self.press("End duty")
+        self.press(say("room-end-duty"))
 
     def request_job(self, button: str) -> None:
         """Presses a button of the Equipment page, and again while the worker's own job of that kind is open."""
@@ -189,33 +198,33 @@ class User(Officer):
             self.load("/equipment")
         self.assert_available(answer)
 
-    def finish_job(self, kind: str) -> None:
-        """Watches this user's job on the open page, which updates itself."""
+    def finish_job(self, key: str) -> None:
+        """Watches this user's job on the open page, which updates itself. `key` is the message of its kind."""
         row = self.page.locator(f"#jobs tr:has(td:text-is('{self.account.name}'))")
-        state = row.filter(has=self.page.locator("td:first-child", has_text=kind)).locator("b.tag")
+        state = row.filter(has=self.page.locator("td:first-child", has_text=like(key))).locator("b.tag")
         expect(state).to_be_visible()
-        for unfinished in ("Waiting", "Running"):
+        for unfinished in (say("job-queued"), say("job-running")):
             expect(state).not_to_have_text(unfinished, timeout=1000 * JOB_TIMEOUT_S)
-        assert state.text_content() == "Succeeded", f"{kind} did not succeed"
+        assert state.text_content() == say("job-succeeded"), f"{key} did not succeed"
         if self.screenshots:
-            self.screenshots.arrive(self.page, "GET", kind)
+            self.screenshots.arrive(self.page, "GET", key)
 
     def set_second_readings(self, percent: int) -> None:
-        self.navigate("Policies")
-        self.follow("Second readings")
-        self.submit("Change the share", {"share": str(percent), "reason": MARKUP})
-        self.sees("main", "The change is active.")
+        self.navigate("/policies")
+        self.follow(say("second-share-title"))
+        self.submit(say("second-share-save"), {"share": str(percent), "reason": MARKUP})
+        self.sees("main", say("rollout-done-activated"))
         expect(self.page.locator("[name=share]")).to_have_value(str(percent))
 
     def change_scan_scope(self, old: str, new: str) -> None:
-        self.navigate("Policies")
-        self.follow("Containers to scan")
+        self.navigate("/policies")
+        self.follow(say("scan-scope-title"))
         expect(self.page.locator("[name=scope]:checked")).to_have_value(old)
         self.page.check(f"[name=scope][value={new}]")
-        self.submit("Save the choice", {"reason": MARKUP})
+        self.submit(say("scan-scope-save"), {"reason": MARKUP})
         expect(self.page.locator("[name=scope]:checked")).to_have_value(new)
 
     def checks_criteria(self, states: dict[str, str]) -> None:
-        self.navigate("Pilot")
+        self.navigate("/pilot")
         found = {name: self.page.get_attribute(f"#criterion-{name} [data-state]", "data-state") for name in states}
         assert found == states, f"expected {states}, found {found}"

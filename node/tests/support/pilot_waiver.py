@@ -10,8 +10,8 @@ REASON = f"X-ray down {MARKUP}"
 
 
 def propose_waiver(user: User, containers: Sequence[str] = ()) -> None:
-    """Starts at the lane board. Without containers, the waiver covers the terminal."""
-    user.navigate("Lanes")
+    """Starts at the scanner's status. Without containers, the waiver covers the terminal."""
+    user.navigate("/equipment")
     user.follow("Scanner down? Waive scans")
     user.page.select_option("#propose [name=scope]", "list" if containers else "terminal")
     user.submit("Request the waiver", {"containers": "\n".join(containers), "reason": REASON})
@@ -35,7 +35,7 @@ def check_waived(user: User, case_path: str) -> None:
 
 
 def end_waiver(user: User, revoke: bool = False) -> None:
-    user.navigate("Lanes")
+    user.navigate("/equipment")
     user.follow(user.page.inner_text("#scan-waivers .notice a"))
     user.submit("End and revoke releases" if revoke else "End now", {"reason": "repaired"})
     user.sees("main", "The waiver has ended.")
