@@ -1,0 +1,73 @@
+# Model-translated.
+section-overview = Synthèse
+section-cases = Dossiers
+section-cargo = Fret
+section-office = Bureau
+policies-stored = Politiques enregistrées
+equipment-to-lanes = État et mode de la voie
+
+first-steps-title = Premiers pas
+first-steps-means = Cette page est votre page d’accueil jusqu’à ce qu’un agent ait statué sur un dossier.
+first-steps-done = Fait
+first-steps-senior = Inviter un agent principal
+    Il dirige le projet pilote, puis passe la voie en mode contraignant.
+first-steps-officer = Inviter un deuxième agent
+    Certaines décisions exigent deux personnes.
+first-steps-clerk = Choisir qui dépose les listes
+    Invitez un agent de saisie. Ou donnez ce rôle à un compte, par exemple le vôtre, avec « Modifier les rôles ».
+first-steps-list = Envoyer une liste de conteneurs
+    L’agent de saisie envoie un manifeste ou un tableur sous « Dépôts ».
+first-steps-scan = Scanner l’un de ces conteneurs
+    La page « Équipement » indique quand le scanner a livré son dernier scan.
+first-steps-decision = Faire statuer sur un dossier
+    Un agent analyse le scan sous « Lecture ». Si quelque chose ne concorde pas, il statue sur le dossier dans la file d’attente.
+first-steps-next = Continuer avec les quatre semaines du projet pilote
+
+people-jobs = Fonction (une ou plusieurs)
+people-single-roles = Choisir des rôles un par un
+people-needs-job = Choisissez au moins une fonction ou un rôle.
+people-job-officer = Agent
+    Analyse les scans, visite les conteneurs et statue sur les dossiers.
+people-job-senior = Agent principal
+    Travaille comme un agent, tient aussi les règles et les listes de surveillance, et tranche les désaccords.
+people-job-clerk = Agent de saisie
+    Dépose les listes et les manifestes, et déclare les sorties.
+people-job-guard = Gardien
+    Voit sur un téléphone si un conteneur peut sortir, mais jamais pourquoi.
+people-job-administrator = Administrateur
+    S’occupe des comptes, des sauvegardes et des politiques. Ne statue sur aucun dossier.
+people-may-viewer = Consulte les dossiers et le journal. Ne modifie rien.
+people-may-observer = Consulte les dossiers, avec les constats et les remarques, mais pas le journal. Ne modifie rien.
+people-may-officer = Statue sur les dossiers, visite les conteneurs et pose des blocages.
+people-may-senior-officer = Comme un agent. Tient aussi les règles et les listes de surveillance, et réattribue les dossiers.
+people-may-operator = Exploite les voies, les scanners et les nœuds, et traite les alarmes.
+people-may-auditor = Consulte les dossiers, les scans et le journal des accès, et exporte les preuves.
+people-may-analyst = L’analyste des risques : tient les règles, les listes de surveillance et les politiques.
+people-may-image-analyst = Analyse les images radiographiques qui lui sont attribuées.
+people-may-administrator = Gère les comptes, les sauvegardes et les politiques.
+people-may-privacy-officer = Exporte et efface les données à caractère personnel.
+people-may-agency = Pose et lève les blocages de cette autorité.
+people-may-clerk = Dépose les listes, les manifestes et les scans, et déclare les sorties.
+people-may-guard = Vérifie les conteneurs à la porte et enregistre les sorties.
+
+help-uploading = Envoyer une liste ou déclarer des sorties
+    Choisissez le fichier et ouvrez son aperçu. Rien n’est encore enregistré.
+    Vérifiez les colonnes et les avertissements, puis confirmez.
+    Déclarez chaque jour les sorties, afin qu’un conteneur qui revient reçoive un nouveau dossier.
+help-inviting = Inviter un collègue
+    Saisissez un nom d’utilisateur, cochez la fonction et créez l’invitation.
+    Ne remettez le lien qu’à cette personne. Il lui faut une application d’authentification sur son téléphone.
+    Si le compte est indiqué comme non confirmé, demandez à un agent non impliqué de le confirmer.
+help-resetting = Aider une personne qui ne peut pas se connecter
+    Avec un code de récupération, elle peut remplacer son mot de passe ou son téléphone sur la page de connexion.
+    Sinon, réinitialisez son compte et remettez-lui le nouveau lien.
+help-backing-up = Vérifier le scanner et les sauvegardes
+    Le scanner ne doit signaler aucune panne, et la dernière sauvegarde réussie doit dater de la nuit passée.
+    Sauvegardez avant de modifier la machine. Si une tâche échoue, lisez sa cause dans le tableau.
+help-training = Entraîner et activer une politique
+    Saisissez la part des conteneurs conformes que vos agents ont le temps de contrôler, puis lancez l’entraînement.
+    Lisez le rapport. Exécutez la candidate en parallèle, où elle reste sans effet, et examinez ses désaccords.
+    Activez-la dès que l’agent principal donne son accord.
+help-mailing = Faire envoyer les alarmes urgentes par e-mail
+    Saisissez le serveur de messagerie et les destinataires.
+    Envoyez un message de test et vérifiez qu’il arrive.
