@@ -14,7 +14,7 @@ first-steps-senior = Invitar a un funcionario superior
 first-steps-officer = Invitar a un segundo funcionario
     Algunas decisiones requieren dos personas.
 first-steps-clerk = Elegir quién sube las listas
-    Invite a un auxiliar. O dé ese rol a una cuenta, por ejemplo la suya, con «Cambiar los roles».
+    Invite a un auxiliar. O dé ese rol a una cuenta, por ejemplo la suya, con «Cambiar roles».
 first-steps-list = Enviar una lista de contenedores
     El auxiliar envía un manifiesto o una hoja de cálculo en «Subidas».
 first-steps-scan = Escanear uno de esos contenedores
@@ -62,7 +62,7 @@ help-resetting = Ayudar a quien no puede iniciar sesión
     Con un código de recuperación, puede sustituir su contraseña o su teléfono en la página de inicio de sesión.
     Si no, restablezca su cuenta y entréguele el nuevo enlace.
 help-backing-up = Comprobar el escáner y las copias de seguridad
-    El escáner no debe mostrar ningún fallo, y la última copia correcta debe ser de anoche.
+    El escáner no debe mostrar ninguna avería, y la última copia correcta debe ser de anoche.
     Haga una copia antes de modificar la máquina. Si una tarea falla, lea su causa en la tabla.
 help-training = Entrenar y activar una política
     Introduzca la proporción de contenedores conformes que sus funcionarios tienen tiempo de controlar, e inicie el entrenamiento.

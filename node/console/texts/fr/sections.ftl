@@ -10,18 +10,18 @@ first-steps-title = Premiers pas
 first-steps-means = Cette page est votre page d’accueil jusqu’à ce qu’un agent ait statué sur un dossier.
 first-steps-done = Fait
 first-steps-senior = Inviter un agent principal
-    Il dirige le projet pilote, puis passe la voie en mode contraignant.
+    Il dirige la phase pilote, puis passe la voie en mode contraignant.
 first-steps-officer = Inviter un deuxième agent
     Certaines décisions exigent deux personnes.
-first-steps-clerk = Choisir qui dépose les listes
-    Invitez un agent de saisie. Ou donnez ce rôle à un compte, par exemple le vôtre, avec « Modifier les rôles ».
+first-steps-clerk = Choisir qui téléverse les listes
+    Invitez un commis. Ou donnez ce rôle à un compte, par exemple le vôtre, avec « Modifier les rôles ».
 first-steps-list = Envoyer une liste de conteneurs
-    L’agent de saisie envoie un manifeste ou un tableur sous « Dépôts ».
+    Le commis envoie un manifeste ou un tableur sous « Téléversements ».
 first-steps-scan = Scanner l’un de ces conteneurs
-    La page « Équipement » indique quand le scanner a livré son dernier scan.
+    La page « Équipements » indique quand le scanner a livré son dernier scan.
 first-steps-decision = Faire statuer sur un dossier
     Un agent analyse le scan sous « Lecture ». Si quelque chose ne concorde pas, il statue sur le dossier dans la file d’attente.
-first-steps-next = Continuer avec les quatre semaines du projet pilote
+first-steps-next = Continuer avec les quatre semaines de la phase pilote
 
 people-jobs = Fonction (une ou plusieurs)
 people-single-roles = Choisir des rôles un par un
@@ -30,8 +30,8 @@ people-job-officer = Agent
     Analyse les scans, visite les conteneurs et statue sur les dossiers.
 people-job-senior = Agent principal
     Travaille comme un agent, tient aussi les règles et les listes de surveillance, et tranche les désaccords.
-people-job-clerk = Agent de saisie
-    Dépose les listes et les manifestes, et déclare les sorties.
+people-job-clerk = Commis
+    Téléverse les listes et les manifestes, et déclare les sorties.
 people-job-guard = Gardien
     Voit sur un téléphone si un conteneur peut sortir, mais jamais pourquoi.
 people-job-administrator = Administrateur
@@ -47,8 +47,8 @@ people-may-image-analyst = Analyse les images radiographiques qui lui sont attri
 people-may-administrator = Gère les comptes, les sauvegardes et les politiques.
 people-may-privacy-officer = Exporte et efface les données à caractère personnel.
 people-may-agency = Pose et lève les blocages de cette autorité.
-people-may-clerk = Dépose les listes, les manifestes et les scans, et déclare les sorties.
-people-may-guard = Vérifie les conteneurs à la porte et enregistre les sorties.
+people-may-clerk = Téléverse les listes, les manifestes et les scans, et déclare les sorties.
+people-may-guard = Vérifie les conteneurs à la guérite et enregistre les sorties.
 
 help-uploading = Envoyer une liste ou déclarer des sorties
     Choisissez le fichier et ouvrez son aperçu. Rien n’est encore enregistré.
@@ -62,12 +62,12 @@ help-resetting = Aider une personne qui ne peut pas se connecter
     Avec un code de récupération, elle peut remplacer son mot de passe ou son téléphone sur la page de connexion.
     Sinon, réinitialisez son compte et remettez-lui le nouveau lien.
 help-backing-up = Vérifier le scanner et les sauvegardes
-    Le scanner ne doit signaler aucune panne, et la dernière sauvegarde réussie doit dater de la nuit passée.
+    Le scanner ne doit signaler aucun défaut, et la dernière sauvegarde réussie doit dater de la nuit passée.
     Sauvegardez avant de modifier la machine. Si une tâche échoue, lisez sa cause dans le tableau.
 help-training = Entraîner et activer une politique
     Saisissez la part des conteneurs conformes que vos agents ont le temps de contrôler, puis lancez l’entraînement.
-    Lisez le rapport. Exécutez la candidate en parallèle, où elle reste sans effet, et examinez ses désaccords.
+    Lisez le rapport. Essayez la candidate à blanc, sans effet sur les conteneurs, et examinez ses désaccords.
     Activez-la dès que l’agent principal donne son accord.
-help-mailing = Faire envoyer les alarmes urgentes par e-mail
+help-mailing = Faire envoyer les alarmes urgentes par courriel
     Saisissez le serveur de messagerie et les destinataires.
     Envoyez un message de test et vérifiez qu’il arrive.
