@@ -1,8 +1,8 @@
 # Sections, first steps, jobs and the administrator's help.
 section-overview = Übersicht
-section-cases = Abfertigung
+section-cases = Vorgänge
 section-cargo = Ladung
-section-office = Dienststelle
+section-office = Amt
 policies-stored = Gespeicherte Richtlinien
 equipment-to-lanes = Zustand und Betriebsart der Spur
 
