@@ -25,6 +25,8 @@ enum NodeAction {
     Drain,
     Undrain,
     MakeLeader,
+    /// Only in the demo.
+    Kill,
 }
 
 impl NodeAction {
@@ -33,12 +35,13 @@ impl NodeAction {
             "drain" => Some(Self::Drain),
             "undrain" => Some(Self::Undrain),
             "lead" => Some(Self::MakeLeader),
+            "kill" => Some(Self::Kill),
             _ => None,
         }
     }
 }
 
-/// Drains or undrains a node, or transfers leadership to it.
+/// Drains or undrains a node, transfers leadership to it, or asks the demo to kill it.
 pub(crate) async fn apply_node_action(
     api: ApiClient,
     frame: Frame,
@@ -47,7 +50,14 @@ pub(crate) async fn apply_node_action(
 ) -> Response {
     let context = frame.request_context(Fields(fields).get("request"), "");
     let mut cluster = api.cluster();
-    let result = match NodeAction::parse(&action) {
+    let parsed = NodeAction::parse(&action);
+    let back = if parsed == Some(NodeAction::Kill) {
+        "/lanes"
+    } else {
+        "/cluster"
+    };
+    let result = match parsed {
+        Some(NodeAction::Kill) => crate::lanes::request_kill(api, &frame, context, node).await,
         Some(NodeAction::Drain) => cluster
             .drain_node(pb::DrainNodeRequest { context, node })
             .await
@@ -68,8 +78,8 @@ pub(crate) async fn apply_node_action(
         None => Err(tonic::Status::not_found(format!("{action:?} is not a node action"))),
     };
     match result {
-        Ok(()) => Redirect::to("/cluster").into_response(),
-        Err(status) => refusal_page(&status, "/cluster"),
+        Ok(()) => Redirect::to(back).into_response(),
+        Err(status) => refusal_page(&status, back),
     }
 }
 

@@ -1,6 +1,9 @@
-//! The lanes page: a live table with the status and a diagram of each lane.
+//! The lanes page: a live table with the status, queue, devices and node of each lane.
 
-use std::collections::BTreeMap;
+mod hosts;
+mod missed_checks;
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use axum::extract::{Form, Path};
 use axum::response::{IntoResponse, Redirect, Response};
@@ -9,6 +12,8 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::device::Kind;
 use portcullis_proto::v1::rollout_service_client::RolloutServiceClient;
 
+pub(crate) use self::hosts::request_kill;
+use self::missed_checks::MissedChecks;
 use crate::api_client::ApiClient;
 use crate::form::Fields;
 use crate::formatting::{
@@ -105,6 +110,32 @@ pub(crate) async fn apply_lane_action(
     }
 }
 
+/// The data that the board's rows need besides their lanes.
+struct Board {
+    header_detectors: Vec<String>,
+    /// Keyed by inspection.
+    container_numbers: BTreeMap<u64, String>,
+    monitored_scanners: BTreeSet<String>,
+    missed_checks: MissedChecks,
+}
+
+/// Returns the names of the scanners whose failure would be noticed. The API also reports the others as OK, for lack of
+/// a known fault.
+async fn monitored_scanners(api: &ApiClient, frame: &Frame) -> BTreeSet<String> {
+    if !frame.may_call("ScanService/ListScanners") {
+        return BTreeSet::new();
+    }
+    let listed = api.scans().list_scanners(pb::ListScannersRequest::default()).await;
+    let scanners = listed.map(|listed| listed.into_inner().scanners).unwrap_or_default();
+    scanners.into_iter().filter_map(name_if_monitored).collect()
+}
+
+fn name_if_monitored(scanner: pb::list_scanners_response::Scanner) -> Option<String> {
+    let definition = scanner.definition?;
+    let scans_regularly = definition.quiet_ms > 0 && scanner.last_scan_at_ms.is_some();
+    (scanner.heartbeat_age_ms.is_some() || scans_regularly).then_some(definition.name)
+}
+
 async fn overview(api: &ApiClient, frame: &Frame) -> Result<Markup, tonic::Status> {
     let listed = api.lanes().list_lanes(pb::ListLanesRequest::default()).await?;
     let listed = listed.into_inner();
@@ -124,9 +155,15 @@ async fn overview(api: &ApiClient, frame: &Frame) -> Result<Markup, tonic::Statu
         .into_iter()
         .map(|case| (case.number, case.equipment_id))
         .collect();
-    // In most ports all lanes have the same detectors, so the table header shows those of the first lane.
-    let header_detectors = listed.lanes.first().map(detector_names).unwrap_or_default();
+    let board = Board {
+        // In most ports all lanes have the same detectors, so the table header shows those of the first lane.
+        header_detectors: listed.lanes.first().map(detector_names).unwrap_or_default(),
+        container_numbers,
+        monitored_scanners: monitored_scanners(api, frame).await,
+        missed_checks: MissedChecks::load(api, frame).await,
+    };
     Ok(html! {
+        (hosts::summary(frame, &listed.lanes))
         div #wall {
             (totals(frame, &listed))
             @if listed.lanes.is_empty() { (empty_state()) } @else {
@@ -137,16 +174,17 @@ async fn overview(api: &ApiClient, frame: &Frame) -> Result<Markup, tonic::Statu
                                 th { (say!("lane")) } th { (say!("state")) } th { (say!("container")) }
                                 th.lane {
                                     span.vh { (say!("detectors-in-order")) }
-                                    svg viewBox="0 0 420 14" aria-hidden="true" { (detector_labels(&header_detectors, 11)) }
+                                    svg viewBox="0 0 420 14" aria-hidden="true" { (detector_labels(&board.header_detectors, 11)) }
                                 }
-                                th.opt { (say!("next")) } th { (say!("last-hour")) } th { (say!("detectors")) } th { span.vh { (say!("change")) } }
+                                th.opt { (say!("board-queue")) } th { (say!("last-hour")) } th { (say!("detectors")) } th { span.vh { (say!("change")) } }
                             }
                         }
                         tbody {
-                            @for lane in &listed.lanes { (row(frame, lane, &header_detectors, &container_numbers)) }
+                            @for lane in &listed.lanes { (row(frame, lane, &board)) }
                         }
                     }
                 }
+                (board.missed_checks.note())
             }
         }
     })
@@ -230,20 +268,34 @@ fn scanner_fault(scanner: &pb::LaneScanner) -> Option<String> {
     }
 }
 
-fn row(
-    frame: &Frame,
-    lane: &pb::Lane,
-    header_detectors: &[String],
-    container_numbers: &BTreeMap<u64, String>,
-) -> Markup {
+/// Returns whether a scanner has no known fault, but might have one. The faults of a closed lane are not reported.
+fn is_health_unknown(scanner: &pb::LaneScanner, monitored: &BTreeSet<String>) -> bool {
+    match scanner.state() {
+        pb::ScannerState::Ok => !monitored.contains(&scanner.name),
+        _ => scanner_fault(scanner).is_none(),
+    }
+}
+
+fn row(frame: &Frame, lane: &pb::Lane, board: &Board) -> Markup {
+    // Only the lane's node knows which devices are attached. While it is silent, the API lists none as absent, or
+    // repeats its last report.
+    let host_works = lane.node.is_some_and(|node| hosts::is_working(&frame.status, node));
     let definition = lane.definition.clone().unwrap_or_default();
     let devices = detector_names(lane);
     let usual_ms = u64::from(definition.usual_pass_s.max(1)) * 1000;
     let elapsed_ms = frame.now().saturating_sub(lane.changed_at_ms);
-    let progress = lane.current_inspection.map(|_| elapsed_ms as f64 / usual_ms as f64);
+    let progress = lane
+        .current_inspection
+        .filter(|_| host_works)
+        .map(|_| elapsed_ms as f64 / usual_ms as f64);
     let faults = Vec::from_iter(lane.scanners.iter().filter_map(scanner_fault));
     let (missing_ids, drifting_ids) = (&lane.absent, &lane.adrift);
     let is_ready = missing_ids.is_empty() && faults.is_empty();
+    let unknown = lane
+        .scanners
+        .iter()
+        .filter(|scanner| is_health_unknown(scanner, &board.monitored_scanners));
+    let unknown = Vec::from_iter(unknown.map(|scanner| scanner.name.as_str()));
     let drifting_scanners = lane
         .scanners
         .iter()
@@ -253,18 +305,19 @@ fn row(
     let drifting = Vec::from_iter(drifting_devices.into_iter().chain(drifting_scanners));
     let state = match (lane.node, lane.open, progress) {
         (None, ..) => say!("no-node-runs-it"),
+        _ if !host_works => say!("board-unknown"),
         (_, _, Some(_)) => say!("scanning"),
         (_, false, None) => say!("closed"),
         (_, true, None) if !is_ready => say!("lane-not-ready"),
         (_, true, None) => say!("free"),
     };
-    let name = |inspection: u64| container_numbers.get(&inspection).map_or("", String::as_str);
+    let name = |inspection: u64| board.container_numbers.get(&inspection).map_or("", String::as_str);
     let capacity = hourly_capacity(lane);
     html! {
         tr id=(format!("lane-{}", definition.lane)) {
             td.no { (definition.lane) }
             td.nw.status {
-                @if lane.node.is_none() { b.late { (state) } } @else if lane.open && !is_ready { b.soon { (state) } } @else { (state) }
+                @if lane.node.is_none() { b.late { (state) } } @else if !host_works || (lane.open && !is_ready) { b.soon { (state) } } @else { (state) }
                 @if lane.observe_only { " " span.sim title=(say!("lane-observes-means")) { (say!("lane-observes")) } }
                 br; span.s.m { (definition.terminal) @if let Some(node) = lane.node { ", " (say!("on-node", node = node)) } }
                 @for scanner in &lane.scanners { br; span.s.m { (scanner.name) } }
@@ -280,17 +333,27 @@ fn row(
                     span.s.m { (say!("says-why", who = person_name(&lane.reason_by), reason = &lane.reason)) }
                 } @else if lane.open && !definition.scheduled { span.m { (say!("takes-what-stands-there")) } }
             }
-            td.lane { (diagram(&devices, devices != header_detectors, progress)) }
-            td.nw.opt { @if let Some(inspection) = lane.next_inspection { a href=(format!("/case/{inspection}")) { (container_number(name(inspection))) } } }
+            td.lane { (diagram(&devices, devices != board.header_detectors, progress)) }
+            td.nw.opt {
+                @if let Some(inspection) = lane.next_inspection {
+                    div { span.s.m { (say!("next")) } " " a href=(format!("/case/{inspection}")) { (container_number(name(inspection))) } }
+                }
+                // Until a lane calls a container up, it waits in a queue that all lanes of its terminal share.
+                div.s.m { (say!("board-waiting", count = lane.queued, terminal = &definition.terminal)) }
+            }
             td.nw.rate { (lane.scanned) @if capacity > 0 { " " span.s.m { (say!("of", count = capacity)) } (utilization_bar(lane.scanned, capacity)) } }
             td.s.health {
-                @if lane.node.is_none() { "–" } @else if is_ready && drifting.is_empty() { span.m { (say!("all-fine")) } }
+                @if !host_works { b.soon { (say!("board-unknown")) } " " }
+                @else if !unknown.is_empty() { b.soon { (say!("board-devices-unknown", devices = unknown.join(", "))) } " " }
+                @else if definition.devices.is_empty() && lane.scanners.is_empty() { b.soon { (say!("board-no-devices")) } }
+                @else if is_ready && drifting.is_empty() { span.m { (say!("all-fine")) } }
                 @if !missing_ids.is_empty() {
                     span class=(if definition.scheduled { "late" } else { "m" })
                         { (say!("missing", devices = device_labels(&definition, missing_ids))) } " "
                 }
                 @for fault in &faults { span.late { (fault) } " " }
                 @if !drifting.is_empty() { b.soon { (say!("drifts", devices = drifting.join(", "))) } }
+                (board.missed_checks.line(definition.lane))
             }
             td.act {
                 @if frame.may_call("LaneService/OpenLane") { (open_close_form(frame, lane, definition.lane)) }
@@ -413,6 +476,131 @@ fn diagram(devices: &[String], show_labels: bool, progress: Option<f64>) -> Mark
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// Returns a frame served by node 1 of a healthy cluster.
+    pub(super) fn three_nodes(methods: &[&str]) -> Frame {
+        let mut frame = Frame::for_test("ana", methods);
+        frame.status.has_quorum = true;
+        frame.status.answering_node = 1;
+        frame.status.nodes = Vec::from([1, 2, 3].map(|id| pb::Node {
+            id,
+            up: true,
+            heartbeat_age_ms: Some(100),
+            ..Default::default()
+        }));
+        frame
+    }
+
+    /// Returns an open lane whose only device is attached.
+    pub(super) fn lane_on(number: u32, node: u64) -> pb::Lane {
+        let controller = pb::Device {
+            id: "gate".to_owned(),
+            kind: Some(Kind::Controller(true)),
+            ..Default::default()
+        };
+        pb::Lane {
+            definition: Some(pb::LaneDefinition {
+                lane: number,
+                terminal: "T1".to_owned(),
+                devices: vec![controller],
+                ..Default::default()
+            }),
+            open: true,
+            node: Some(node),
+            ..Default::default()
+        }
+    }
+
+    fn render(frame: &Frame, lane: &pb::Lane) -> String {
+        let board = Board {
+            header_detectors: Vec::new(),
+            container_numbers: BTreeMap::new(),
+            monitored_scanners: BTreeSet::from(["north".to_owned()]),
+            missed_checks: MissedChecks::Counted(BTreeMap::new()),
+        };
+        row(frame, lane, &board).into_string()
+    }
+
+    #[test]
+    fn a_row_shows_queue_health_checks_and_node() {
+        let lane = pb::Lane {
+            queued: 12,
+            next_inspection: Some(7),
+            ..lane_on(1, 2)
+        };
+        let page = render(&three_nodes(&[]), &lane);
+        for text in [
+            "12 waiting at T1",
+            "/case/7",
+            "All OK",
+            "Checks not made: none",
+            "node 2",
+            "Idle",
+        ] {
+            assert!(page.contains(text), "{text}: {page}");
+        }
+    }
+
+    #[test]
+    fn a_lane_does_not_look_healthy_unless_its_node_is_known_to_work() {
+        let doubts: [fn(&mut pb::GetStatusResponse); 5] = [
+            |status| status.nodes[1].heartbeat_age_ms = None,
+            |status| status.nodes[1].heartbeat_age_ms = Some(2_500),
+            |status| status.nodes[1].up = false,
+            |status| status.nodes.clear(),
+            |status| status.has_quorum = false,
+        ];
+        for doubt in doubts {
+            let mut frame = three_nodes(&[]);
+            doubt(&mut frame.status);
+            let page = render(&frame, &lane_on(1, 2));
+            assert!(
+                page.contains("Status unknown") && !page.contains("All OK") && !page.contains("Idle"),
+                "{page}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_scanner_looks_healthy_only_if_its_failure_would_be_noticed() {
+        for (name, state, text) in [
+            ("north", pb::ScannerState::Ok, "All OK"),
+            ("south", pb::ScannerState::Ok, "Status unknown: south"),
+            ("north", pb::ScannerState::Closed, "Status unknown: north"),
+            ("north", pb::ScannerState::Unspecified, "Status unknown: north"),
+            ("south", pb::ScannerState::Quiet, "No recent scans from south"),
+        ] {
+            let mut lane = lane_on(1, 1);
+            lane.scanners.push(pb::LaneScanner {
+                name: name.to_owned(),
+                state: state.into(),
+                ..Default::default()
+            });
+            let page = render(&three_nodes(&[]), &lane);
+            assert!(
+                page.contains(text) && page.contains("All OK") == (text == "All OK"),
+                "{page}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_scanner_is_monitored_by_heartbeats_or_by_a_deadline_for_its_next_scan() {
+        let is_monitored = |heartbeat_age_ms: Option<u64>, quiet_ms: u64, last_scan_at_ms: Option<u64>| {
+            let scanner = pb::list_scanners_response::Scanner {
+                definition: Some(pb::ScannerDefinition {
+                    quiet_ms,
+                    ..Default::default()
+                }),
+                heartbeat_age_ms,
+                last_scan_at_ms,
+                ..Default::default()
+            };
+            name_if_monitored(scanner).is_some()
+        };
+        assert!(is_monitored(Some(5), 0, None) && is_monitored(None, 60_000, Some(5)));
+        assert!(!is_monitored(None, 60_000, None) && !is_monitored(None, 0, Some(5)));
+    }
 
     #[test]
     fn unknown_action_does_not_close_the_lane() {

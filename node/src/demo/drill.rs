@@ -13,12 +13,21 @@ use tonic::Status;
 use crate::cli::{FaultKind, FaultSpec};
 use crate::simulated_port::{CALL_TIMEOUT, Nodes, demo_context};
 
-/// A drill started by the demo, identified by its log entry.
+/// The name of a drill that the console's lane board begins, up to the id of the node to kill.
+const KILL_REQUEST_PREFIX: &str = "demo-kill-node-";
+
+/// A drill run by the demo, identified by its log entry.
 pub(super) struct Drill {
     entry: u64,
 }
 
 impl Drill {
+    /// Takes over a running drill in which a visitor asks for a node to be killed. Also returns that node.
+    pub(super) fn from_kill_request(running: &pb::Drill) -> Option<(Self, u64)> {
+        let node = running.name.strip_prefix(KILL_REQUEST_PREFIX)?.parse().ok()?;
+        Some((Self { entry: running.entry }, node))
+    }
+
     /// Starts the drill and returns once the fault is active. The drill expires after `ttl_ms` on the simulated port's
     /// clock.
     ///

@@ -1,4 +1,4 @@
-//! Injects scheduled faults and measures how long it takes for the failed node's work to resume.
+//! Injects scheduled and requested faults, and measures how long it takes for the failed node's work to resume.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -18,11 +18,15 @@ use crate::simulated_port::{Nodes, WatchedEvent, lane_host};
 
 /// Maximum time from a fault to the verdict of its drill.
 const VERDICT_TIMEOUT: Duration = Duration::from_secs(60);
+/// How long a node stays down after a visitor killed it: long enough to see where its lanes went.
+const REQUESTED_KILL_DURATION: Duration = Duration::from_secs(15);
 
 pub(super) struct InjectedFault {
     pub(super) node: u64,
     kind: FaultKind,
     injected_at: Instant,
+    /// How long the node stays killed or paused.
+    duration: Duration,
     healed: bool,
     /// The running drill; `None` once it has ended or if it could not start.
     drill: Option<Drill>,
@@ -91,11 +95,47 @@ pub(super) async fn inject(
         node,
         kind: spec.kind,
         injected_at,
+        duration: fault_duration(spec.kind),
         healed: false,
         drill_error: drill.as_ref().err().map(|status| status.message().to_owned()),
         drill: drill.ok(),
         affected_work,
         recovery_from_entry,
+        recovery_time: None,
+    }))
+}
+
+/// Kills a node if the running drill is a visitor's request to do so.
+///
+/// # Errors
+/// Fails if the process cannot be killed.
+pub(super) async fn kill_on_request(
+    cluster: &mut Cluster,
+    nodes: &Nodes,
+    status: &pb::GetStatusResponse,
+    tracker: &EventTracker,
+) -> anyhow::Result<Option<InjectedFault>> {
+    let Some((drill, node)) = status.drill.as_ref().and_then(Drill::from_kill_request) else {
+        return Ok(None);
+    };
+    let Some(process) = cluster.nodes.get_mut(&node).filter(|process| process.pid().is_some()) else {
+        // If this write fails, the drill expires.
+        let _ = drill
+            .end(pb::DrillVerdict::Aborted, "the node is not running", nodes)
+            .await;
+        return Ok(None);
+    };
+    process.kill().await?;
+    Ok(Some(InjectedFault {
+        node,
+        kind: FaultKind::KillLaneHost,
+        injected_at: Instant::now(),
+        duration: REQUESTED_KILL_DURATION,
+        healed: false,
+        drill: Some(drill),
+        drill_error: None,
+        affected_work: Some(work_on_node(node, status, tracker)),
+        recovery_from_entry: None,
         recovery_time: None,
     }))
 }
@@ -171,7 +211,7 @@ impl InjectedFault {
     /// # Errors
     /// Fails if the node's process cannot be started.
     pub(super) fn heal_when_due(&mut self, cluster: &mut Cluster) -> anyhow::Result<()> {
-        if self.healed || self.injected_at.elapsed() < fault_duration(self.kind) {
+        if self.healed || self.injected_at.elapsed() < self.duration {
             return Ok(());
         }
         self.healed = true;

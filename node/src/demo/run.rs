@@ -23,7 +23,7 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::event_tracker::EventTracker;
-use super::fault::{InjectedFault, inject};
+use super::fault::{InjectedFault, inject, kill_on_request};
 use super::installed_lane::{self, InstalledLane};
 use super::pace::choose_speed;
 use super::progress::Progress;
@@ -126,6 +126,8 @@ struct Demo<'a> {
     /// The policy activated for the showcase. Becomes `None` when a drill needs a policy that requires all sensors.
     showcase_policy: Option<Policy>,
     in_drill: bool,
+    /// Whether the running drill has yet to be checked for a visitor's request to kill a node.
+    is_drill_unchecked: bool,
 }
 
 impl<'a> Demo<'a> {
@@ -157,6 +159,7 @@ impl<'a> Demo<'a> {
             progress: Progress::default(),
             showcase_policy: None,
             in_drill: false,
+            is_drill_unchecked: false,
         }
     }
 
@@ -229,6 +232,7 @@ impl<'a> Demo<'a> {
                     self.restart_exited_nodes()?;
                     self.collect_examinations()?;
                     self.inject_and_heal_faults().await?;
+                    Box::pin(self.kill_requested_node()).await?;
                     self.evaluate_drills(false).await;
                 }
             }
@@ -365,6 +369,7 @@ impl<'a> Demo<'a> {
     /// Makes all sensors required when a drill defines its own lanes, because such a drill tests their detectors.
     async fn prepare_for_drill(&mut self, event: &str) {
         self.in_drill = event == "drill_began" || (self.in_drill && event != "drill_ended");
+        self.is_drill_unchecked = event == "drill_began" || (self.is_drill_unchecked && self.in_drill);
         let Some(showcase_policy) = self
             .showcase_policy
             .take_if(|_| self.in_drill && event == "lane_defined")
@@ -528,6 +533,24 @@ impl<'a> Demo<'a> {
                 self.progress.println(&verdict);
             }
         }
+    }
+
+    /// Kills the node that a visitor chose on the lane board, if any.
+    async fn kill_requested_node(&mut self) -> anyhow::Result<()> {
+        if !self.is_drill_unchecked {
+            return Ok(());
+        }
+        // The responding node may not have applied the start of the drill yet. The next tick then tries again.
+        let Some(status) = self.nodes.status().await.ok().filter(|status| status.drill.is_some()) else {
+            return Ok(());
+        };
+        self.is_drill_unchecked = false;
+        if let Some(injected) = kill_on_request(self.cluster, &self.nodes, &status, &self.tracker).await? {
+            self.progress
+                .println(&format!("fault from the console: node {} was killed", injected.node));
+            self.injected_faults.push(injected);
+        }
+        Ok(())
     }
 
     async fn inject_and_heal_faults(&mut self) -> anyhow::Result<()> {

@@ -8,6 +8,7 @@ mod bench;
 mod commission;
 mod commission_holdout;
 mod demo;
+mod demo_lane_board;
 mod demo_scanner;
 mod demo_visit;
 mod documents;

@@ -1,0 +1,18 @@
+board-queue = Warteschlange
+board-waiting = { $count } wartend in { $terminal }
+board-unknown = Zustand unbekannt
+board-devices-unknown = Zustand unbekannt: { $devices }
+board-no-devices = Keine Geräte
+board-checks-not-made = Nicht durchgeführte Prüfungen: { $checks }
+board-no-checks = keine
+board-image-waived = Bild, auf Scan verzichtet
+board-checks-period = Nicht durchgeführte Prüfungen werden für die Container gezählt, die in den letzten 7 Tagen vorgemeldet wurden.
+board-checks-by-device = Bericht nach Gerät
+board-no-lanes = Keine Spuren
+board-lanes = { $count ->
+    [one] Spur { $lanes }
+   *[other] Spuren { $lanes }
+}
+board-kill = Knoten { $node } ausfallen lassen
+board-kill-means = Nur in der Demo: Lassen Sie einen Knoten ausfallen, und seine Spuren wechseln zu den anderen. Die Demo startet ihn danach neu.
+board-kill-refused = Nur wer die Demo betreibt, kann einen Knoten ausfallen lassen, und nicht den, der diese Seite liefert.

@@ -1,0 +1,19 @@
+# Model-translated.
+board-queue = File d’attente
+board-waiting = { $count } en attente à { $terminal }
+board-unknown = État inconnu
+board-devices-unknown = État inconnu : { $devices }
+board-no-devices = Aucun appareil
+board-checks-not-made = Vérifications non effectuées : { $checks }
+board-no-checks = aucune
+board-image-waived = Image, dispense de scan
+board-checks-period = Les vérifications non effectuées sont comptées pour les conteneurs notifiés au cours des 7 derniers jours.
+board-checks-by-device = Rapport par appareil
+board-no-lanes = Aucune voie
+board-lanes = { $count ->
+    [one] Voie { $lanes }
+   *[other] Voies { $lanes }
+}
+board-kill = Mettre le nœud { $node } en panne
+board-kill-means = Démo uniquement : mettez un nœud en panne et regardez ses voies passer aux autres. La démo le redémarre ensuite.
+board-kill-refused = Seul l’opérateur de la démo peut mettre un nœud en panne, et jamais celui qui sert cette page.
