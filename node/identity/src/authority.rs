@@ -243,6 +243,13 @@ impl Authority {
         key: &impl PublicKeyData,
     ) -> Result<IssuedCertificate, FileError> {
         let to_error = |error: &dyn std::fmt::Display| file_error(&self.folder, error);
+        // A SPIFFE ID is ASCII, and must not be percent-encoded.
+        if name.has_accents() {
+            let reason = format!(
+                "a certificate cannot carry the accents of {name}; invite this person, or give them a login link"
+            );
+            return Err(to_error(&reason));
+        }
         let mut params = CertificateParams::default();
         params.distinguished_name = rcgen::DistinguishedName::new();
         params.distinguished_name.push(DnType::CommonName, name.to_string());

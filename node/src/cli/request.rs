@@ -174,9 +174,10 @@ pub(super) fn default_principal() -> Result<Principal, Failure> {
     }
 }
 
-/// Returns `$USER`, or `cli` if it is unset or not a valid principal.
+/// Returns `$USER`, or `cli` if it is unset or not a valid principal at every cluster version.
 fn local_user() -> Result<Principal, Failure> {
-    let user = std::env::var("USER").ok().and_then(|user| Principal::new(user).ok());
+    let user = std::env::var("USER").ok().filter(|user| user.is_ascii());
+    let user = user.and_then(|user| Principal::new(user).ok());
     user.map_or_else(
         || Principal::new("cli").map_err(|error| invalid_id("--principal", &error)),
         Ok,

@@ -27,7 +27,7 @@ fn command(
     change: UserChange,
     roles: Vec<Role>,
 ) -> Result<ExternalCommand, InvalidField> {
-    let reason = "a user name has 1 to 57 ASCII characters without spaces, / or *, such as ana.mueller";
+    let reason = "a user name has 1 to 57 Latin letters, digits or punctuation marks, without spaces, / or *, such as hélène.diop";
     let name = parse_user_name(name).map_err(|_| InvalidField::new("name", reason))?;
     let command = UserCommand {
         name,

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
+use crate::base::accents;
 use crate::base::codec::canonical;
 use crate::base::id::{InvalidId, LABEL_MAX, NodeId, Principal, TerminalId};
 use crate::base::version::Version;
@@ -49,21 +50,49 @@ pub struct Name {
 canonical!(struct Name { kind, id });
 
 impl Name {
-    /// Creates a name of at most 64 characters, including the kind.
+    /// Creates a name of at most 64 bytes, including the kind. A person's name may have accented Latin letters, and is
+    /// normalised to their composed form.
     ///
     /// # Errors
     /// Fails if the name is too long, `id` is not a valid label or contains `/` or `*`, or a node's id is not a
     /// positive number.
     pub fn new(kind: NameKind, id: &str) -> Result<Self, InvalidId> {
         let invalid = |reason: &str| InvalidId::new("name", id, reason);
-        if kind.as_str().len() + 1 + id.len() > LABEL_MAX || id.contains(['/', '*']) {
-            return Err(invalid("expected visible characters without / and *, 64 with the kind"));
+        let composed = (kind == NameKind::Person && !id.is_ascii()).then(|| accents::compose(id));
+        let id = composed.as_deref().unwrap_or(id);
+        let max = LABEL_MAX - kind.as_str().len() - 1;
+        if !(1..=max).contains(&id.len()) {
+            return Err(invalid(&format!(
+                "use 1 to {max} characters; an accented letter counts twice"
+            )));
+        }
+        if kind != NameKind::Person && !id.is_ascii() {
+            return Err(invalid("use only ASCII characters"));
         }
         if kind == NameKind::Node && !id.parse::<u64>().is_ok_and(|node| node > 0 && node.to_string() == id) {
             return Err(invalid("expected the number of a node"));
         }
-        let id = Principal::new(id)?;
+        let id = Principal::new(id).ok().filter(|_| !id.contains(['/', '*']));
+        let id = id.ok_or_else(|| invalid("use Latin letters, digits and punctuation, without spaces, / or *"))?;
         Ok(Self { kind, id })
+    }
+
+    /// Returns the id in lower case and without accents. Logins ignore both.
+    pub fn folded_id(&self) -> String {
+        accents::fold(self.id.as_str())
+    }
+
+    /// Whether the ids are equal apart from case and accents.
+    pub(crate) fn looks_like(&self, other: &Self) -> bool {
+        match self.has_accents() || other.has_accents() {
+            true => self.folded_id() == other.folded_id(),
+            false => self.id.as_str().eq_ignore_ascii_case(other.id.as_str()),
+        }
+    }
+
+    /// Whether the id has an accented letter.
+    pub fn has_accents(&self) -> bool {
+        !self.id.as_str().is_ascii()
     }
 
     /// Returns the node id if this is a node's name.
@@ -233,6 +262,11 @@ mod tests {
             "person/",
             "person/a b",
             "person/a/b",
+            "system/hélène",
+            // A Cyrillic letter, a zero-width space, and a mark that its letter cannot take.
+            "person/\u{430}na",
+            "person/a\u{200b}na",
+            "person/x\u{301}",
             &long,
         ] {
             assert!(invalid.parse::<Name>().is_err(), "{invalid:?}");

@@ -50,6 +50,8 @@ pub struct Reader<'a> {
     max_text_len: usize,
     /// If set, typed details are decoded as their legacy sentences, and counted here.
     pub(crate) downgraded_details: Option<usize>,
+    /// Whether a principal with an accented letter has been read.
+    pub(crate) has_accented_name: bool,
 }
 
 impl<'a> Reader<'a> {
@@ -59,6 +61,7 @@ impl<'a> Reader<'a> {
             rest: bytes,
             max_text_len: 0,
             downgraded_details: None,
+            has_accented_name: false,
         }
     }
 

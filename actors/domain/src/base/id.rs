@@ -5,6 +5,7 @@ use std::str::FromStr;
 
 use thiserror::Error;
 
+use crate::base::accents;
 use crate::base::codec::{Canonical, CodecError, Reader, canonical, put_text};
 use crate::base::text::Text;
 
@@ -213,20 +214,24 @@ hex_id!(ClusterId, 16);
 hex_id!(Incarnation, 16);
 hex_id!(Digest, 32);
 
-/// Maximum label length, in characters.
+/// Maximum label length, in bytes.
 pub const LABEL_MAX: usize = 64;
 
 macro_rules! label_id {
     ($(#[$doc:meta])* $name:ident) => {
+        label_id! { $(#[$doc])* $name, accents: false }
+    };
+    ($(#[$doc:meta])* $name:ident, accents: $allows_accents:literal) => {
         $(#[$doc])*
         #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
         pub struct $name(Text);
 
         impl $name {
-            /// Validates and wraps a label of 1 to 64 visible ASCII characters, without spaces.
+            /// Validates and wraps a label of 1 to 64 visible ASCII characters, without spaces. A [`Principal`] may
+            /// also have accented Latin letters, which count twice.
             pub fn new(text: impl Into<Text>) -> Result<Self, InvalidId> {
                 let text = text.into();
-                check_label(stringify!($name), &text)?;
+                check_label(stringify!($name), &text, $allows_accents)?;
                 Ok(Self(text))
             }
 
@@ -261,7 +266,9 @@ macro_rules! label_id {
                 put_text(&self.0, out);
             }
             fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
-                Self::new(from.take_str()?).map_err(|error| CodecError::Invalid {
+                let text = from.take_str()?;
+                from.has_accented_name |= !text.is_ascii();
+                Self::new(text).map_err(|error| CodecError::Invalid {
                     what: stringify!($name),
                     why: error.why,
                 })
@@ -270,7 +277,7 @@ macro_rules! label_id {
     };
 }
 
-fn check_label(id_kind: &'static str, text: &str) -> Result<(), InvalidId> {
+fn check_label(id_kind: &'static str, text: &str, allows_accents: bool) -> Result<(), InvalidId> {
     if text.is_empty() {
         return Err(InvalidId::new(id_kind, text, "it is empty"));
     }
@@ -281,7 +288,8 @@ fn check_label(id_kind: &'static str, text: &str) -> Result<(), InvalidId> {
             format!("it is longer than {LABEL_MAX} characters"),
         ));
     }
-    match text.chars().find(|c| !c.is_ascii_graphic()) {
+    let is_allowed = |c: char| c.is_ascii_graphic() || (allows_accents && accents::ascii_spelling(c).is_some());
+    match text.chars().find(|c| !is_allowed(*c)) {
         Some(bad) => Err(InvalidId::new(
             id_kind,
             text,
@@ -300,8 +308,8 @@ label_id! {
     RequestId
 }
 label_id! {
-    /// The officer, operator or system that performs an action.
-    Principal
+    /// The officer, operator or system that performs an action. An accented letter needs cluster version 7.
+    Principal, accents: true
 }
 label_id! {
     /// A terminal of the port.

@@ -1,5 +1,6 @@
 //! Identifiers, the canonical encoding, hashing, cluster versions, refusals and findings.
 
+pub(crate) mod accents;
 pub mod backoff;
 pub mod codec;
 pub(crate) mod compression;

@@ -218,6 +218,17 @@ impl Ledger {
         if self.grants.contains_key(&grant) {
             return Decision::no_change(Answer::Done);
         }
+        // Names without accents may differ only in case, as they always could.
+        let is_look_alike = |known: &&Name| {
+            (known.has_accents() || grant.name.has_accents())
+                && known.kind == grant.name.kind
+                && known.id != grant.name.id
+                && known.looks_like(&grant.name)
+        };
+        if let Some(known) = self.grants.keys().map(|known| &known.name).find(is_look_alike) {
+            let detail = detail!("name-look-alike", name = grant.name, existing = known);
+            return Err(Refusal::typed(RefusalReason::UserExists, "name", detail));
+        }
         if self.grants.len() >= GRANTS_MAX {
             let detail = detail!("grants-limit", max = GRANTS_MAX);
             return Err(Refusal::typed(RefusalReason::TooMany, "grant", detail));

@@ -111,6 +111,9 @@ impl Ledger {
                 ..
             })
         );
+        if self.version < Version::V7.number() && command.has_accented_name() {
+            self.check_version_active(Version::V7)?;
+        }
         self.check_required_version(command.required_version(), finishes_upgrade)
     }
 

@@ -62,12 +62,10 @@ impl Ledger {
         user.invitation.is_some() || self.is_enrolled(name) || self.grants.keys().any(|grant| grant.name == *name)
     }
 
-    /// Returns the account with this name, ignoring case.
+    /// Returns the account with this name, ignoring case and accents.
     pub fn find_user(&self, name: &Name) -> Option<(&Name, &User)> {
         let mut all = self.users.by_name.iter();
-        all.find(|(existing, user)| {
-            existing.id.as_str().eq_ignore_ascii_case(name.id.as_str()) && self.is_current_user(existing, user)
-        })
+        all.find(|(existing, user)| existing.looks_like(name) && self.is_current_user(existing, user))
     }
 
     /// Whether a person has local credentials or an account at the identity provider.

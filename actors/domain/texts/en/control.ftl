@@ -353,6 +353,7 @@ shares-limit = there are { $max } shares; revoke one first
 standby-only-voter = { $node } is the only voter; add other nodes before it becomes a standby
 text-too-long = it has more than { $max_bytes } bytes
 user-exists = { $name } has an account already; choose another name, or reset it (`user reset`)
+name-look-alike = { $name } differs from { $existing } only in accents or case; choose a name that cannot be mistaken for it
 user-unknown = { $name } has no account; see `user ls`
 users-limit = { $max } user names are taken; reuse that of a removed account
 v1-drills-unsupported = drills need cluster version 2 (`cluster upgrade`)

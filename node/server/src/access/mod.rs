@@ -560,7 +560,9 @@ fn mark_as_claimed(principal: Principal) -> Principal {
         return principal;
     }
     let mut marked = format!("claimed/{principal}");
-    marked.truncate(LABEL_MAX);
+    while marked.len() > LABEL_MAX {
+        marked.pop();
+    }
     Principal::new(marked).unwrap_or(principal)
 }
 

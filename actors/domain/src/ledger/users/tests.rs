@@ -591,3 +591,49 @@ fn an_account_cannot_confirm_the_scan_waiver_of_the_person_who_reset_it() {
     let confirmation = ExternalBody::Targeting(TargetingCommand::ChangeScanWaiver { change, reason });
     assert_eq!(office.submit("ben", confirmation), Err(RefusalReason::OwnRuling));
 }
+
+#[test]
+fn a_name_with_accents_has_one_account_however_it_is_typed() {
+    let mut office = Office::new();
+    office.add_user("it", "hélène", Officer);
+    for typed in ["HÉLÈNE", "helene", "he\u{301}le\u{300}ne", "hèléne"] {
+        let found = office.ledger.find_user(&name(typed)).map(|(found, _)| found.clone());
+        assert_eq!(found, Some(name("hélène")), "{typed}");
+        assert_eq!(office.invite("it", typed, Some(Officer)), Err(UserExists), "{typed}");
+    }
+}
+
+#[test]
+fn a_name_that_differs_only_in_accents_gets_no_role() {
+    let mut office = Office::new();
+    // Rene logs in by certificate, and has no account.
+    office.grant("rene", Officer);
+    assert_eq!(office.invite("it", "rené", Some(Officer)), Err(UserExists));
+    let (grant, reason) = (grant_of("àna", Officer), reason());
+    assert_eq!(
+        office.submit("it", ExternalBody::GrantRole { grant, reason }),
+        Err(UserExists)
+    );
+}
+
+#[test]
+fn a_name_with_accents_needs_cluster_version_7_anywhere_in_a_command() {
+    let mut ledger = bootstrapped_ledger();
+    ledger.version = Version::V6.number();
+    for (by, who, is_supported) in [("it", "ana", true), ("it", "hélène", false), ("hélène", "ana", false)] {
+        let command = CommandBody::External(ExternalCommand {
+            source: SourceId::new("test").unwrap(),
+            request: RequestId::new("1").unwrap(),
+            principal: Principal::new(name(by).to_string()).unwrap(),
+            body: ExternalBody::GrantRole {
+                grant: grant_of(who, Officer),
+                reason: reason(),
+            },
+        });
+        assert_eq!(
+            ledger.check_command_supported(&command).is_ok(),
+            is_supported,
+            "{by} {who}"
+        );
+    }
+}

@@ -7,6 +7,7 @@ use super::{
     ScanCommand, TargetingCommand, VisitCommand,
 };
 use crate::auth::session::Login;
+use crate::base::codec::{Canonical, Reader, to_bytes};
 use crate::base::detail::legacy;
 use crate::base::finding::{Finding, FindingCode};
 use crate::base::id::SampleNo;
@@ -22,7 +23,7 @@ use crate::sensing::scan::VehicleClues;
 
 impl CommandBody {
     /// Returns the cluster version that a binary must support to decode this command. Typed details do not count,
-    /// because [`Self::downgrade_to`] can always replace them.
+    /// because [`Self::downgrade_to`] can always replace them. Nor do accented names, which are costly to find.
     ///
     /// A node halts at a logged command that it cannot decode, so the command must not be written while such a node
     /// could be a member; see [`Ledger::check_command_supported`](crate::ledger::Ledger::check_command_supported).
@@ -72,6 +73,17 @@ impl CommandBody {
         let by_content = by_content.max(self.has_gases().then_some(Version::V5));
         let by_content = by_content.max(self.has_version_7_record().then_some(Version::V7));
         by_kind.max(by_content.unwrap_or(Version::V1))
+    }
+
+    /// Whether any principal in the command has an accented letter, which needs cluster version 7. Decoding the command
+    /// reaches every nested one. Actors' commands name nobody.
+    pub(crate) fn has_accented_name(&self) -> bool {
+        if matches!(self, Self::Actor(_)) {
+            return false;
+        }
+        let bytes = to_bytes(self);
+        let mut reader = Reader::new(&bytes);
+        <Self as Canonical>::take(&mut reader).is_ok() && reader.has_accented_name
     }
 
     fn variant_version(&self) -> Version {

@@ -159,7 +159,7 @@ impl Authenticator {
 
         // Key the throttle by credential record, so that new credentials start with a fresh counter on every node.
         let throttle_key = state.as_ref().map_or_else(
-            || name.to_string().to_ascii_lowercase(),
+            || format!("person/{}", name.folded_id()),
             |state| state.record.to_string(),
         );
         // Attempts with a valid recovery code are counted without the address. An attacker at the same address
