@@ -4,6 +4,7 @@
 mod checks;
 mod encoding;
 mod image_readings;
+mod revenue;
 mod timeline;
 
 use portcullis_domain::evidence::{DetectionCapability, Modality, ThreatFamily};
@@ -18,6 +19,7 @@ use portcullis_domain::visit::Closure;
 
 pub use checks::MissedCheck;
 pub use image_readings::AnalystReading;
+pub use revenue::Revenue;
 pub use timeline::{Timeline, TrackedInspection};
 
 /// The fact row of one inspection. Exercises, which have no real container, have no fact row.
@@ -62,6 +64,8 @@ pub struct Facts {
     pub rulings: Vec<OfficerRuling>,
     /// The latest examination record.
     pub examination: Option<ExaminationSummary>,
+    /// The revenue results of all examinations, if there are any.
+    pub revenue: Option<Box<Revenue>>,
     /// Image analysts' readings.
     pub image_readings: Vec<AnalystReading>,
     /// The checks that were not made.
@@ -185,6 +189,7 @@ impl Facts {
             sensors: Vec::new(),
             rulings: Vec::new(),
             examination: None,
+            revenue: None,
             image_readings: Vec::new(),
             missed_checks: Vec::new(),
             placeholder: false,
@@ -255,6 +260,7 @@ impl Facts {
                 .iter()
                 .flat_map(AnalystReading::from_review)
                 .collect(),
+            revenue: Revenue::of(&case.targeting.examinations),
             examination: case.targeting.examinations.last().map(|record| {
                 let mut families: Vec<_> = record.examination.finds.iter().map(|find| find.family).collect();
                 families.sort_unstable();

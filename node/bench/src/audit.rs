@@ -230,6 +230,7 @@ fn examination(inspection: InspectionNo) -> ExternalBody {
             finds: Vec::new(),
             new_seal: String::new(),
             notes: None,
+            charges: None,
         },
         correction: None,
         closed: None,

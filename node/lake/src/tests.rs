@@ -105,6 +105,7 @@ impl TestLog {
             quantity: None,
             value: None,
             hiding_place: SECRET.to_owned(),
+            subcategory: None,
         };
         self.push(Event::ExaminationRecorded {
             inspection,
@@ -116,6 +117,7 @@ impl TestLog {
                 finds: found.then_some(find).into_iter().collect(),
                 new_seal: SECRET.to_owned(),
                 notes: None,
+                charges: None,
             },
             correction: corrects.then(|| SECRET.to_owned()),
             found_before: None,

@@ -48,7 +48,7 @@ Example:
 Examples:
   portcullis inspection examine 126 --method tailgate --nothing-found --new-seal CU104233
   portcullis inspection examine 126 --method full --found narcotics --goods cocaine --quantity 12.5 --unit kg --photo floor.jpg
-  portcullis inspection examine 126 --method full --found weapons --goods pistols --found undeclared --goods cigarettes
+  portcullis inspection examine 126 --method full --found weapons --goods pistols --found tobacco --goods cigars --duty 900 EUR
   portcullis inspection examine 126 --method full --nothing-found --correct \"laboratory: it is flour\"")]
     Examine(Box<record::ExamineArgs>),
     /// Show all examination records of an inspection, with corrections and notes, and save its photos.

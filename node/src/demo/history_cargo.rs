@@ -122,6 +122,7 @@ impl Cargo for HistoryCargo {
             }),
             value: None,
             hiding_place: String::new(),
+            subcategory: None,
         }
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use portcullis_domain::examination::{Examination, ExaminationRecord, Find, Method, Quantity};
+use portcullis_domain::examination::{Charges, Examination, ExaminationRecord, Find, Method, Quantity, Subcategory};
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::manifest::Amount;
@@ -30,13 +30,37 @@ fn encode_method(method: Method) -> pb::ExaminationMethod {
     }
 }
 
+/// Encodes the subcategory of a find.
+pub fn encode_subcategory(subcategory: Option<Subcategory>) -> pb::FindSubcategory {
+    match subcategory {
+        None => pb::FindSubcategory::Unspecified,
+        Some(Subcategory::Tobacco) => pb::FindSubcategory::Tobacco,
+        Some(Subcategory::Counterfeits) => pb::FindSubcategory::Counterfeits,
+        Some(Subcategory::Undervaluation) => pb::FindSubcategory::Undervaluation,
+    }
+}
+
+pub(crate) fn encode_amount(amount: &Amount) -> pb::Amount {
+    pb::Amount {
+        hundredths: amount.hundredths,
+        currency: amount.currency.to_string(),
+    }
+}
+
+fn decode_amount(amount: pb::Amount) -> Amount {
+    Amount {
+        hundredths: amount.hundredths,
+        currency: amount.currency.into(),
+    }
+}
+
 /// Returns when the examination took place, defaulting to when it was recorded.
 fn examined_at(record: &ExaminationRecord) -> Timestamp {
     record.examination.examined_at.unwrap_or(record.at)
 }
 
 /// Decodes an examination, and returns its notes separately for the caller to store. If the result corrects an earlier
-/// record, `corrected` is that record, and supplies the defaults for the time, duration and seal.
+/// record, `corrected` is that record, and supplies the defaults for the time, duration, seal, duty and fines.
 ///
 /// # Errors
 /// Fails on the first invalid field.
@@ -66,6 +90,13 @@ pub fn decode_result(
     let finds =
         finds.map(|(index, find)| decode_find(find).map_err(|error| error.within(format!("result.finds[{index}]"))));
     let previous = corrected.map(|record| &record.examination);
+    let kept = previous.filter(|_| !result.nothing_found);
+    let charge = |given: Option<pb::Amount>, kept: Option<&Amount>| {
+        let amount = given.map(decode_amount).or_else(|| kept.cloned());
+        amount.filter(|amount| amount.hundredths != 0)
+    };
+    let duty = charge(result.duty, kept.and_then(Examination::duty));
+    let fines = charge(result.fines, kept.and_then(Examination::fines));
     let examination = Examination {
         method,
         examined_at: result.examined_at_ms.map(Timestamp).or(corrected.map(examined_at)),
@@ -76,6 +107,7 @@ pub fn decode_result(
             .or_else(|| Some(previous?.new_seal.clone()))
             .unwrap_or_default(),
         notes: None,
+        charges: (duty.is_some() || fines.is_some()).then(|| Box::new(Charges { duty, fines })),
     };
     Ok((examination, result.notes))
 }
@@ -84,6 +116,10 @@ fn decode_find(find: pb::ExaminationFind) -> Result<Find, InvalidField> {
     if find.quantity_thousandths.is_none() && !find.unit.is_empty() {
         return Err(InvalidField::new("unit", "a unit needs a quantity"));
     }
+    let mut subcategories = Subcategory::ALL.map(Some).into_iter().chain([None]);
+    let subcategory = subcategories
+        .find(|known| i32::from(encode_subcategory(*known)) == find.subcategory)
+        .ok_or_else(|| InvalidField::new("subcategory", "expected tobacco, counterfeits or undervaluation"))?;
     Ok(Find {
         family: decode_any_family(find.family, &find.custom_family)?,
         goods: find.goods,
@@ -91,11 +127,9 @@ fn decode_find(find: pb::ExaminationFind) -> Result<Find, InvalidField> {
             thousandths,
             unit: find.unit,
         }),
-        value: find.value.map(|value| Amount {
-            hundredths: value.hundredths,
-            currency: value.currency.into(),
-        }),
+        value: find.value.map(decode_amount),
         hiding_place: find.hiding_place,
+        subcategory,
     })
 }
 
@@ -111,6 +145,8 @@ pub fn encode_record(record: &ExaminationRecord, notes: String) -> pb::Examinati
             nothing_found: examination.finds.is_empty(),
             new_seal: Some(examination.new_seal.clone()).filter(|seal| !seal.is_empty()),
             notes,
+            duty: examination.duty().map(encode_amount),
+            fines: examination.fines().map(encode_amount),
         }),
         correction: record.correction.clone(),
         by: record.by.to_string(),
@@ -127,11 +163,9 @@ fn encode_find(find: &Find) -> pb::ExaminationFind {
         goods: find.goods.clone(),
         quantity_thousandths: quantity.map(|quantity| quantity.thousandths),
         unit: quantity.map(|quantity| quantity.unit.clone()).unwrap_or_default(),
-        value: find.value.as_ref().map(|value| pb::Amount {
-            hundredths: value.hundredths,
-            currency: value.currency.to_string(),
-        }),
+        value: find.value.as_ref().map(encode_amount),
         hiding_place: find.hiding_place.clone(),
+        subcategory: encode_subcategory(find.subcategory).into(),
     }
 }
 
@@ -184,13 +218,14 @@ mod tests {
             ..Default::default()
         };
         assert_eq!(decode_result(Some(good.clone()), None).unwrap().0.method, Method::Dog);
-        let cases: [(&str, Mutation); 7] = [
+        let cases: [(&str, Mutation); 8] = [
             ("method", |result| result.method = 9),
             ("nothing_found", |result| result.nothing_found = true),
             ("nothing_found", |result| result.finds.clear()),
             ("notes", |result| result.notes = "x".repeat(NOTES_MAX_BYTES + 1)),
             ("examined_at_ms", |result| result.examined_at_ms = Some(1_800_000_000)),
             ("finds[0].family", |result| result.finds[0].family = 0),
+            ("finds[0].subcategory", |result| result.finds[0].subcategory = 9),
             ("finds[0].unit", |result| result.finds[0].unit = "kg".to_owned()),
         ];
         for (field, mutate) in cases {
@@ -201,5 +236,43 @@ mod tests {
                 format!("result.{field}")
             );
         }
+    }
+
+    #[test]
+    fn a_correction_keeps_the_charges_unless_it_changes_them_or_withdraws_the_finds() {
+        let amount = |hundredths| pb::Amount {
+            hundredths,
+            currency: "XOF".to_owned(),
+        };
+        let result = |duty: Option<i64>, fines: Option<i64>| pb::ExaminationResult {
+            method: pb::ExaminationMethod::Full.into(),
+            finds: vec![pb::ExaminationFind {
+                family: pb::ThreatFamily::Undeclared.into(),
+                subcategory: pb::FindSubcategory::Tobacco.into(),
+                goods: "cigarettes".to_owned(),
+                ..Default::default()
+            }],
+            duty: duty.map(amount),
+            fines: fines.map(amount),
+            ..Default::default()
+        };
+        let first = ExaminationRecord {
+            examination: decode_result(Some(result(Some(700), None)), None).unwrap().0,
+            correction: None,
+            by: "ana".parse().unwrap(),
+            at: Timestamp(1),
+            entry: portcullis_domain::id::EntryNo(1),
+        };
+        let shown = encode_record(&first, String::new()).result.unwrap();
+        assert_eq!((shown.finds, shown.duty), (result(None, None).finds, Some(amount(700))));
+        let corrected = |result: pb::ExaminationResult| {
+            let (examination, _) = decode_result(Some(result), Some(&first)).unwrap();
+            [examination.duty(), examination.fines()].map(|charge| charge.map(|amount| amount.hundredths))
+        };
+        assert_eq!(corrected(result(None, Some(90))), [Some(700), Some(90)]);
+        assert_eq!(corrected(result(Some(0), None)), [None, None]);
+        let mut withdrawn = result(None, None);
+        (withdrawn.finds, withdrawn.nothing_found) = (Vec::new(), true);
+        assert_eq!(corrected(withdrawn), [None, None]);
     }
 }

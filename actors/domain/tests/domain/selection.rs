@@ -330,6 +330,34 @@ fn correcting_examination_to_positive_holds_released_container(version: Version)
 }
 
 #[apply(from_v3!)]
+fn subcategories_and_charges_need_cluster_version_7(version: Version) {
+    use portcullis_domain::evidence::ThreatFamily;
+    use portcullis_domain::examination::{Charges, Subcategory};
+    use portcullis_domain::manifest::Amount;
+    let (mut tobacco, mut fined) = (examination(true), examination(true));
+    tobacco.finds[0].family = ThreatFamily::Undeclared;
+    tobacco.finds[0].subcategory = Some(Subcategory::Tobacco);
+    let fines = Some(Amount {
+        hundredths: 50_000,
+        currency: "XOF".into(),
+    });
+    fined.charges = Some(Box::new(Charges { duty: None, fines }));
+    for examination in [tobacco, fined] {
+        let mut port = Port::without_budget(version);
+        port.announce(CONTAINER, "DE");
+        port.refer(CONTAINER, Channel::Examination).unwrap();
+        let record = TargetingCommand::RecordExamination {
+            inspection: port.case(CONTAINER).no,
+            examination,
+            correction: None,
+            closed: None,
+        };
+        assert_eq!(port.targeting("ana", record).is_ok(), version >= Version::V7);
+        port.assert_consistent();
+    }
+}
+
+#[apply(from_v3!)]
 fn switching_live_port_from_full_to_selective_scanning_raises_alarm(version: Version) {
     let mut port = Port::at_version(version, None);
     port.announce(CONTAINER, "DE");

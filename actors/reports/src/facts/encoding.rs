@@ -4,7 +4,8 @@
 use portcullis_domain::codec::{Canonical, CodecError, Reader};
 
 use super::{
-    AnalystReading, Country, Defects, ExaminationSummary, Facts, MissedCheck, OfficerRuling, SelectionSummary, Timeline,
+    AnalystReading, Country, Defects, ExaminationSummary, Facts, MissedCheck, OfficerRuling, Revenue, SelectionSummary,
+    Timeline,
 };
 
 macro_rules! impl_canonical {
@@ -24,8 +25,10 @@ macro_rules! impl_canonical {
 impl_canonical! {
     Facts {
         no, announced_at, terminal, source, stage, timeline, origin, dispatch, heading, defects, manifest_risk, selection,
-        selected_by_risk, tier, sensors, rulings, examination, direction, call, image_readings, missed_checks, placeholder
+        selected_by_risk, tier, sensors, rulings, examination, direction, call, image_readings, missed_checks, placeholder,
+        revenue
     }
+    Revenue { subcategories, duty, fines }
     MissedCheck { lane, source, name }
     Timeline {
         ready_at, rescheduled, queued_at, pass_at, lane, lane_ms, passes, stopped_at, released_at, seized, observed, changed_at

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use portcullis_domain::evidence::{DetectionCapability, Modality};
+use portcullis_domain::examination::Subcategory;
 use portcullis_domain::id::{InspectionNo, LaneId, SourceId, Timestamp};
 use portcullis_domain::inspection::Stage;
 use portcullis_domain::policy::Tier;
@@ -23,6 +24,10 @@ pub(super) struct Tally {
     pub(super) counts: Counts,
     pub(super) rulings: u64,
     pub(super) examination_minutes: u64,
+    /// Container counts per subcategory of find.
+    pub(super) subcategories: BTreeMap<Subcategory, u64>,
+    /// Per currency, the sums of `[duty, fines]` in hundredths.
+    pub(super) charges: BTreeMap<String, [i128; 2]>,
     /// Share of examinations in the random sample that had a find.
     pub(super) random_hits: Rate,
     /// Among containers released without a find, the share that were reviewed or held other than by random sampling.
@@ -158,6 +163,8 @@ impl Tally {
             counts: Counts::default(),
             rulings: 0,
             examination_minutes: 0,
+            subcategories: BTreeMap::new(),
+            charges: BTreeMap::new(),
             random_hits: Rate::default(),
             false_hold_rate: Rate::default(),
             holds_without_find: Rate::default(),
@@ -210,6 +217,7 @@ impl Tally {
         self.counts.add(facts);
         self.misses.add(facts, !self.scope.whole_port);
         self.add_outcomes(facts);
+        self.add_revenue(facts);
         self.add_times(facts);
         self.add_quality(facts);
     }
@@ -237,6 +245,19 @@ impl Tally {
                 let alarm = facts.tier > Some(Tier::Release);
                 lane_tally.false_alarms.add(alarm);
                 self.false_alarms.add(alarm);
+            }
+        }
+    }
+
+    fn add_revenue(&mut self, facts: &Facts) {
+        let Some(revenue) = &facts.revenue else { return };
+        for subcategory in Subcategory::ALL {
+            *self.subcategories.entry(subcategory).or_default() +=
+                u64::from(revenue.subcategories.contains(&subcategory));
+        }
+        for (index, amounts) in [&revenue.duty, &revenue.fines].into_iter().enumerate() {
+            for amount in amounts {
+                self.charges.entry(amount.currency.to_string()).or_default()[index] += i128::from(amount.hundredths);
             }
         }
     }

@@ -461,3 +461,28 @@ fn checks_not_made_are_counted_by_lane_and_source_and_placeholders_nowhere() {
     }
     assert_eq!(run_report(&source, &[], None, None).unwrap(), document);
 }
+
+#[test]
+fn adds_up_duty_and_fines_for_each_currency_separately() {
+    use portcullis_domain::examination::Subcategory::Tobacco;
+    use portcullis_domain::id::InspectionNo;
+    use portcullis_domain::manifest::Amount;
+
+    use crate::facts::{Facts, Revenue};
+    let mut source = MemorySource::default();
+    for (no, hundredths, currency) in [(1, 10_050, "EUR"), (2, 20_000, "EUR"), (3, 500_000, "XOF")] {
+        let (terminal, system) = ("T1".parse().unwrap(), "tos".parse().unwrap());
+        let mut facts = Facts::new(InspectionNo(no), month().period.from, terminal, system);
+        let currency = currency.into();
+        facts.revenue = Some(Box::new(Revenue {
+            subcategories: vec![Tobacco, Tobacco],
+            duty: vec![Amount { hundredths, currency }],
+            fines: Vec::new(),
+        }));
+        source.extend([facts]);
+    }
+    let document = run_report(&source, &[], None, None).unwrap();
+    let sums = ["duty_eur", "duty_xof", "fines_eur"].map(|row| measure(&document, "revenue", row, "value").value);
+    assert_eq!(sums, [300.5, 5000.0, 0.0]);
+    assert_eq!(document.cell("revenue", "tobacco", "value"), Some(&Cell::Count(3)));
+}

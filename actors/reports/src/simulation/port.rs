@@ -330,6 +330,7 @@ impl<'a> SimulatedPort<'a> {
                         quantity: None,
                         value: None,
                         hiding_place: String::new(),
+                        subcategory: None,
                     },
                 });
                 let examination = Examination {
@@ -339,6 +340,7 @@ impl<'a> SimulatedPort<'a> {
                     finds: Vec::from_iter(find),
                     new_seal: String::new(),
                     notes: None,
+                    charges: None,
                 };
                 let record = TargetingCommand::RecordExamination {
                     inspection,

@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 
-use super::result::method_label;
+use super::result::{method_label, subcategory_label};
 use crate::formatting::{family_display_name, full_timestamp, person_name, summarize_finds};
 use crate::input_format::localize_decimal;
 use crate::language::say;
@@ -39,6 +39,8 @@ fn render_record(record: &pb::ExaminationVersion, replaced: bool) -> Markup {
                 dt { (say!("exams-method")) }
                 dd { (method_label(result.method())) @if let Some(minutes) = result.minutes { ", " (minutes) " min" } }
                 @if let Some(examined) = result.examined_at_ms { dt { (say!("exams-examined")) } dd { (full_timestamp(examined)) } }
+                @if let Some(duty) = &result.duty { dt { (say!("exams-duty")) } dd { (render_amount(duty)) } }
+                @if let Some(fines) = &result.fines { dt { (say!("exams-fines")) } dd { (render_amount(fines)) } }
                 @if let Some(seal) = &result.new_seal { dt { (say!("exams-new-seal")) } dd { (seal) } }
                 @if !result.notes.is_empty() { dt { (say!("exams-notes")) } dd.typed { (result.notes) } }
                 @if let Some(reason) = &record.correction { dt { (say!("exams-correction")) } dd { (reason) } }
@@ -48,11 +50,17 @@ fn render_record(record: &pb::ExaminationVersion, replaced: bool) -> Markup {
     }
 }
 
+fn render_amount(amount: &pb::Amount) -> Markup {
+    html! { (localize_decimal(amount.hundredths.unsigned_abs(), 2)) " " (amount.currency) }
+}
+
 fn render_find(find: &pb::ExaminationFind) -> Markup {
+    let category = subcategory_label(find.subcategory());
+    let category = category.unwrap_or_else(|| family_display_name(find.family(), &find.custom_family));
     html! {
-        b { (family_display_name(find.family(), &find.custom_family)) ": " } (find.goods)
+        b { (category) ": " } (find.goods)
         @if let Some(quantity) = find.quantity_thousandths { ", " (localize_decimal(quantity, 3)) " " (find.unit) }
-        @if let Some(value) = &find.value { ", " (localize_decimal(value.hundredths.unsigned_abs(), 2)) " " (value.currency) }
+        @if let Some(value) = &find.value { ", " (render_amount(value)) }
         @if !find.hiding_place.is_empty() { br; (say!("find-place")) ": " (find.hiding_place) }
     }
 }

@@ -35,6 +35,12 @@ const FAMILIES: [(&str, pb::ThreatFamily); 6] = [
     ("people", pb::ThreatFamily::People),
 ];
 
+const SUBCATEGORIES: [(&str, pb::FindSubcategory); 3] = [
+    ("tobacco", pb::FindSubcategory::Tobacco),
+    ("counterfeits", pb::FindSubcategory::Counterfeits),
+    ("undervaluation", pb::FindSubcategory::Undervaluation),
+];
+
 /// Prefixes the form value of a threat family defined by the port's policy.
 const CUSTOM_PREFIX: &str = "custom:";
 
@@ -49,6 +55,15 @@ pub(super) fn method_label(method: pb::ExaminationMethod) -> String {
         pb::ExaminationMethod::Dog => say!("exams-dog"),
         pb::ExaminationMethod::Sampling => say!("exams-sampling"),
         pb::ExaminationMethod::Unspecified => String::new(),
+    }
+}
+
+pub(super) fn subcategory_label(subcategory: pb::FindSubcategory) -> Option<String> {
+    match subcategory {
+        pb::FindSubcategory::Tobacco => Some(say!("find-tobacco")),
+        pb::FindSubcategory::Counterfeits => Some(say!("find-counterfeits")),
+        pb::FindSubcategory::Undervaluation => Some(say!("find-undervaluation")),
+        pb::FindSubcategory::Unspecified => None,
     }
 }
 
@@ -79,10 +94,18 @@ pub(super) fn correction_draft(result: &pb::ExaminationResult) -> FormDraft {
         ("notes", result.notes.clone()),
     ];
     let mut fields = fields.map(|(name, value)| (name.to_owned(), value)).to_vec();
+    for (name, charge) in [("duty", &result.duty), ("fines", &result.fines)] {
+        if let Some(amount) = charge.as_ref().filter(|amount| amount.hundredths > 0) {
+            let value = format_decimal_field(amount.hundredths.unsigned_abs(), 2);
+            fields.push((name.to_owned(), value));
+            fields.push((format!("{name}-currency"), amount.currency.clone()));
+        }
+    }
     for (number, find) in (1..).zip(&result.finds) {
         let value = find.value.as_ref();
         let values = [
             match find.custom_family.as_str() {
+                "" if find.subcategory != 0 => keyword_for(&SUBCATEGORIES, &find.subcategory()),
                 "" => keyword_for(&FAMILIES, &find.family()),
                 name => format!("{CUSTOM_PREFIX}{name}"),
             },
@@ -150,6 +173,12 @@ pub(super) fn form(
                 @if rows < MAX_FINDS {
                     div { button name="another" value="1" formnovalidate formaction=(format!("{action}#find-{}", rows + 1)) { (say!("find-add")) } }
                 }
+                div.halves {
+                    (draft.number_input("duty", &say!("exams-duty"), "0.01"))
+                    (draft.text_input("duty-currency", &say!("exams-duty-currency"), 3, false))
+                    (draft.number_input("fines", &say!("exams-fines"), "0.01"))
+                    (draft.text_input("fines-currency", &say!("exams-fines-currency"), 3, false))
+                }
             }
             div.halves {
                 (draft.text_input("seal", &say!("exams-new-seal"), MAX_TEXT_BYTES, false))
@@ -187,6 +216,7 @@ fn find_fieldset(draft: &FormDraft, number: usize, custom_families: &[String]) -
         .collect();
     let mut families = vec![("", say!("input-choose"))];
     families.extend(FAMILIES.map(|(keyword, item)| (keyword, threat_family_label(item))));
+    families.extend(SUBCATEGORIES.map(|(keyword, item)| (keyword, subcategory_label(item).unwrap_or_default())));
     families.extend(
         keywords
             .iter()
@@ -215,8 +245,11 @@ pub(super) fn parse_form(draft: &FormDraft) -> Result<(pb::ExaminationResult, Op
         parse_keyword(&METHODS, draft.get("method")).ok_or_else(|| FormError::Input(say!("exams-no-method")))?;
     let mut finds = Vec::new();
     let is_correction = !draft.get("corrects").is_empty();
-    // A correction to "nothing found" discards the prefilled finds.
+    let (mut duty, mut fines) = (None, None);
+    // A correction to "nothing found" discards the prefilled finds and amounts.
     if !is_correction || draft.get("found") != "no" {
+        duty = Some(parse_charge(draft, "duty", &say!("exams-duty"))?);
+        fines = Some(parse_charge(draft, "fines", &say!("exams-fines"))?);
         for number in 1..=MAX_FINDS {
             finds.extend(parse_find(draft, number)?);
         }
@@ -237,9 +270,27 @@ pub(super) fn parse_form(draft: &FormDraft) -> Result<(pb::ExaminationResult, Op
         // Always sent, so that a correction can remove the seal.
         new_seal: Some(draft.get("seal").to_owned()),
         notes: draft.get_multiline("notes"),
+        duty,
+        fines,
     };
     let correction = is_correction.then(|| draft.get("correction").to_owned());
     Ok((result, correction))
+}
+
+/// Parses the duty or the fines. An empty field gives 0, so that a correction can remove the amount.
+fn parse_charge(draft: &FormDraft, name: &str, label: &str) -> Result<pb::Amount, FormError> {
+    let currency = draft.get(&format!("{name}-currency")).to_ascii_uppercase();
+    let hundredths = match draft.get(name) {
+        "" => Some(0),
+        text => parse_decimal(text, 2).and_then(|value| i64::try_from(value).ok()),
+    };
+    let hundredths = hundredths.filter(|value| *value == 0 || is_currency_code(&currency));
+    let hundredths = hundredths.ok_or_else(|| FormError::Input(say!("exams-charge-invalid", field = label)))?;
+    Ok(pb::Amount { hundredths, currency })
+}
+
+fn is_currency_code(text: &str) -> bool {
+    text.len() == 3 && text.bytes().all(|byte| byte.is_ascii_alphabetic())
 }
 
 /// Parses one find. Returns `None` if all its fields are empty.
@@ -251,15 +302,17 @@ fn parse_find(draft: &FormDraft, number: usize) -> Result<Option<pb::Examination
     }
     let [family, goods, quantity, unit, value, currency, place] = texts;
     let custom = family.strip_prefix(CUSTOM_PREFIX);
-    let family = parse_keyword(&FAMILIES, family).or(custom.map(|_| pb::ThreatFamily::Custom));
+    let subcategory = parse_keyword(&SUBCATEGORIES, family);
+    let family = parse_keyword(&FAMILIES, family)
+        .or(subcategory.map(|_| pb::ThreatFamily::Undeclared))
+        .or(custom.map(|_| pb::ThreatFamily::Custom));
     let Some(family) = family.filter(|_| !goods.is_empty()) else {
         return Err(FormError::Input(say!("find-incomplete", number = number)));
     };
     if quantity.is_empty() != unit.is_empty() {
         return Err(FormError::Input(say!("find-quantity-and-unit", number = number)));
     }
-    let is_currency_code = currency.len() == 3 && currency.bytes().all(|byte| byte.is_ascii_alphabetic());
-    if value.is_empty() != currency.is_empty() || !(currency.is_empty() || is_currency_code) {
+    if value.is_empty() != currency.is_empty() || !(currency.is_empty() || is_currency_code(currency)) {
         return Err(FormError::Input(say!("find-value-and-currency", number = number)));
     }
     let amount = |field: &str, places: u32| {
@@ -285,6 +338,7 @@ fn parse_find(draft: &FormDraft, number: usize) -> Result<Option<pb::Examination
         }),
         hiding_place: place.to_owned(),
         custom_family: custom.unwrap_or_default().to_owned(),
+        subcategory: subcategory.unwrap_or_default().into(),
     }))
 }
 
@@ -357,5 +411,20 @@ mod tests {
             ],
             [2, 20, 20]
         );
+    }
+
+    #[test]
+    fn records_tobacco_with_its_duty_and_asks_for_the_currency() {
+        let changes = [("family-2", "tobacco"), ("duty", "1250.5"), ("duty-currency", "xof")];
+        let fields = [&changes[..], &FORM_WITH_FIND[..]].concat();
+        let (result, _) = parse_form(&draft(&fields)).ok().unwrap();
+        assert_eq!(
+            (result.finds[0].family(), result.finds[0].subcategory()),
+            (pb::ThreatFamily::Undeclared, pb::FindSubcategory::Tobacco)
+        );
+        let duty = result.duty.as_ref().unwrap();
+        assert_eq!((duty.hundredths, &*duty.currency), (125_050, "XOF"));
+        assert_eq!(parse_form(&correction_draft(&result)).ok().unwrap().0, result);
+        assert!(error_with(&[("fines", "500")]).contains("three-letter"));
     }
 }

@@ -449,6 +449,7 @@ fn examined_inspections_are_listed_with_all_their_records() {
             finds: Vec::new(),
             new_seal: String::new(),
             notes: None,
+            charges: None,
         };
         let event = Event::ExaminationRecorded {
             inspection: numbers[position],

@@ -10,7 +10,7 @@ use portcullis_domain::event::Event;
 use portcullis_domain::examination::{ExaminationRecord, Find};
 use portcullis_domain::explanation::format_decibans;
 use portcullis_domain::id::Digest;
-use portcullis_domain::manifest::{PartyDetails, Personal};
+use portcullis_domain::manifest::{Amount, PartyDetails, Personal};
 use portcullis_domain::recovery::{HOLD_NOTE, HOLD_NOTE_TEXT};
 use portcullis_domain::rollout::Percent;
 use portcullis_domain::selection::{Ground, Selection};
@@ -287,14 +287,19 @@ fn selection_fields(case: &Case, selection: &Selection) -> Vec<(&'static str, St
     fields
 }
 
+fn format_amount(amount: &Amount) -> String {
+    format!("{:.2} {}", amount.hundredths as f64 / 1e2, amount.currency)
+}
+
 fn describe_finds(finds: &[Find]) -> String {
     let described = finds.iter().map(|find| {
         let quantity = find.quantity.as_ref();
         let value = find.value.as_ref();
         let parts = [
             Some(format!("{} ({})", find.goods, find.family)),
+            find.subcategory.map(|subcategory| subcategory.as_str().to_owned()),
             quantity.map(|amount| format!("{} {}", amount.thousandths as f64 / 1e3, amount.unit)),
-            value.map(|amount| format!("{:.2} {}", amount.hundredths as f64 / 1e2, amount.currency)),
+            value.map(format_amount),
             (!find.hiding_place.is_empty()).then(|| format!("hidden: {}", find.hiding_place)),
         ];
         parts.into_iter().flatten().collect::<Vec<_>>().join(", ")
@@ -336,6 +341,8 @@ fn examination_section(pack: &Pack, case: &Case) -> Markup {
                 result.minutes.map(|minutes| minutes.to_string()).unwrap_or_default(),
             ),
             ("result", describe_finds(&result.finds)),
+            ("duty", result.duty().map(format_amount).unwrap_or_default()),
+            ("fines", result.fines().map(format_amount).unwrap_or_default()),
             ("new seal", result.new_seal.clone()),
             (
                 "notes",

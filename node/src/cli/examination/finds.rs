@@ -2,7 +2,9 @@
 
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
 use portcullis_domain::evidence::ThreatFamily;
+use portcullis_domain::examination::Subcategory;
 use portcullis_proto::v1;
+use portcullis_wire::examination::encode_subcategory;
 use portcullis_wire::vocabulary::{encode_custom_family, encode_family};
 
 use crate::failure::Failure;
@@ -12,7 +14,7 @@ const OPTIONS: [(&str, &str, &str); 7] = [
     (
         "found",
         "FAMILY",
-        "A find: narcotics, explosives, nuclear, weapons, people, undeclared or custom:NAME. Repeatable",
+        "A find: narcotics, explosives, nuclear, weapons, people, undeclared, tobacco, counterfeits, undervaluation or custom:NAME. Repeatable",
     ),
     ("goods", "TEXT", "The goods that were found; required for each find"),
     ("quantity", "NUMBER", "Quantity, such as 12.5; requires --unit"),
@@ -87,19 +89,23 @@ fn parse_find(
     [found, goods, quantity, unit, value, currency, hiding_place]: [Option<&str>; 7],
 ) -> Result<v1::ExaminationFind, Failure> {
     let found = found.unwrap_or_default();
+    let mut subcategories = Subcategory::ALL.into_iter();
+    let subcategory = subcategories.find(|subcategory| subcategory.as_str().eq_ignore_ascii_case(found));
     let mut families = ThreatFamily::ALL.into_iter();
     let family = families
         .find(|family| family.as_str().eq_ignore_ascii_case(found))
+        .or(subcategory.map(|_| ThreatFamily::Undeclared))
         .or_else(|| Some(ThreatFamily::from_name(found.strip_prefix("custom:")?.parse().ok()?)))
         .ok_or_else(|| {
             let known = ThreatFamily::ALL.map(ThreatFamily::as_str).join(", ");
+            let subcategories = Subcategory::ALL.map(Subcategory::as_str).join(", ");
             Failure::usage("--found", format!("{found:?} is not a threat family")).with_hint(format!(
-                "use one of: {known}; or custom:NAME for a family of the policy"
+                "use one of: {known}, {subcategories}; or custom:NAME for a family of the policy"
             ))
         })?;
     let missing_option = |option: &str| {
-        Failure::usage(option, format!("the find of {family} lacks {option}"))
-            .with_hint(format!("add it after --found {family}"))
+        Failure::usage(option, format!("the find of {found} lacks {option}"))
+            .with_hint(format!("add it after --found {found}"))
     };
     let (quantity_thousandths, unit) = match (quantity, unit) {
         (Some(quantity), Some(unit)) => (Some(parse_fixed_point("--quantity", quantity, 3)?.unsigned_abs()), unit),
@@ -108,10 +114,7 @@ fn parse_find(
         (None, Some(_)) => return Err(missing_option("--quantity")),
     };
     let value = match (value, currency) {
-        (Some(value), Some(currency)) => Some(v1::Amount {
-            hundredths: parse_fixed_point("--value", value, 2)?,
-            currency: currency.to_ascii_uppercase(),
-        }),
+        (Some(value), Some(currency)) => Some(parse_amount("--value", value, currency)?),
         (None, None) => None,
         (Some(_), None) => return Err(missing_option("--currency")),
         (None, Some(_)) => return Err(missing_option("--value")),
@@ -124,6 +127,14 @@ fn parse_find(
         unit: unit.to_owned(),
         value,
         hiding_place: hiding_place.unwrap_or_default().to_owned(),
+        subcategory: encode_subcategory(subcategory).into(),
+    })
+}
+
+pub(super) fn parse_amount(option: &str, value: &str, currency: &str) -> Result<v1::Amount, Failure> {
+    Ok(v1::Amount {
+        hundredths: parse_fixed_point(option, value, 2)?,
+        currency: currency.to_ascii_uppercase(),
     })
 }
 
@@ -185,5 +196,14 @@ mod tests {
             let failure = finds(&format!("--found weapons --goods a {extra_args}")).unwrap_err();
             assert_eq!(failure.field.as_deref(), Some(option), "{extra_args}");
         }
+    }
+
+    #[test]
+    fn tobacco_is_a_kind_of_undeclared_goods() {
+        let find = finds("--found Tobacco --goods cigarettes").unwrap().remove(0);
+        assert_eq!(
+            (find.family(), find.subcategory()),
+            (v1::ThreatFamily::Undeclared, v1::FindSubcategory::Tobacco)
+        );
     }
 }

@@ -3,7 +3,7 @@
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
-use clap::{ArgGroup, Args, ValueEnum};
+use clap::{ArgAction, ArgGroup, Args, ValueEnum};
 use portcullis_domain::examination::PHOTOS_MAX;
 use portcullis_domain::id::Digest;
 use portcullis_proto::v1;
@@ -12,7 +12,7 @@ use portcullis_wire::photo::{PHOTO_BYTES_MAX, photo_format};
 use serde_json::json;
 
 use super::TargetArg;
-use super::finds::FindArgs;
+use super::finds::{FindArgs, parse_amount};
 use crate::cli::bill::RelatedContainers;
 use crate::cli::files;
 use crate::cli::request::{
@@ -37,6 +37,12 @@ pub struct ExamineArgs {
     nothing_found: bool,
     #[command(flatten)]
     finds: FindArgs,
+    /// Additional duty and taxes assessed, such as 1250.50 EUR.
+    #[arg(long, num_args = 2, value_names = ["AMOUNT", "CODE"], action = ArgAction::Set, conflicts_with = "nothing_found")]
+    duty: Vec<String>,
+    /// Fines assessed, such as 500 EUR.
+    #[arg(long, num_args = 2, value_names = ["AMOUNT", "CODE"], action = ArgAction::Set, conflicts_with = "nothing_found")]
+    fines: Vec<String>,
     /// Duration of the examination, in minutes.
     #[arg(long, value_name = "N")]
     minutes: Option<u32>,
@@ -52,7 +58,7 @@ pub struct ExamineArgs {
     /// Photo to attach: JPEG, PNG or WebP, at most 16 MiB. Repeatable.
     #[arg(long = "photo", value_name = "FILE")]
     photos: Vec<PathBuf>,
-    /// Replace the last record, for this reason. Give all finds again; time, minutes and seal are kept unless given.
+    /// Replace the last record, for this reason. Give all finds again; time, minutes, seal, duty and fines are kept unless given.
     #[arg(long, value_name = "REASON")]
     correct: Option<String>,
     #[command(flatten)]
@@ -80,6 +86,11 @@ pub(super) fn parse_time(text: &str) -> Result<u64, String> {
 pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: &ExamineArgs) -> Result<Exit, Failure> {
     let context = build_context(&args.options, None)?;
     let finds = args.finds.parse_finds()?;
+    let charge = |option: &str, words: &[String]| match words {
+        [value, currency] => parse_amount(option, value, currency).map(Some),
+        _ => Ok(None),
+    };
+    let (duty, fines) = (charge("--duty", &args.duty)?, charge("--fines", &args.fines)?);
     check_photo_limit(args.photos.len())?;
     let photos: Vec<Vec<u8>> = args
         .photos
@@ -103,6 +114,8 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: &ExamineAr
             nothing_found: args.nothing_found,
             new_seal: args.new_seal.clone(),
             notes: args.notes.clone().unwrap_or_default(),
+            duty,
+            fines,
         }),
         correction: args.correct.clone(),
     };

@@ -2,7 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
+use portcullis_domain::examination::Subcategory;
 use portcullis_proto::v1;
+use portcullis_wire::examination::encode_subcategory;
 use portcullis_wire::photo::photo_format;
 use serde_json::json;
 
@@ -121,24 +123,34 @@ fn render_record(record: &v1::ExaminationVersion, layout: Layout) -> String {
     fields.extend(result.nothing_found.then(|| ("found", "nothing".to_owned())));
     fields.extend(result.finds.iter().map(|find| ("found", describe_find(find))));
     fields.extend([
+        ("duty", result.duty.as_ref().map(format_amount).unwrap_or_default()),
+        ("fines", result.fines.as_ref().map(format_amount).unwrap_or_default()),
         ("new seal", result.new_seal.unwrap_or_default()),
         ("notes", result.notes),
     ]);
     layout.key_values(&fields)
 }
 
+fn format_amount(v1::Amount { hundredths, currency }: &v1::Amount) -> String {
+    format!("{}.{:02} {currency}", hundredths / 100, hundredths % 100)
+}
+
 fn describe_find(find: &v1::ExaminationFind) -> String {
-    let mut text = format!(
-        "{}: {}",
-        words::family_or_custom(find.family, &find.custom_family),
-        find.goods
-    );
+    let mut subcategories = Subcategory::ALL.into_iter();
+    let mut text = match subcategories.find(|known| encode_subcategory(Some(*known)) == find.subcategory()) {
+        Some(subcategory) => format!("{}: {}", subcategory.as_str(), find.goods),
+        None => format!(
+            "{}: {}",
+            words::family_or_custom(find.family, &find.custom_family),
+            find.goods
+        ),
+    };
     if let Some(thousandths) = find.quantity_thousandths {
         let number = format!("{}.{:03}", thousandths / 1000, thousandths % 1000);
         text += &format!(", {} {}", number.trim_end_matches('0').trim_end_matches('.'), find.unit);
     }
-    if let Some(v1::Amount { hundredths, currency }) = &find.value {
-        text += &format!(", worth {}.{:02} {currency}", hundredths / 100, hundredths % 100);
+    if let Some(value) = &find.value {
+        text += &format!(", worth {}", format_amount(value));
     }
     if !find.hiding_place.is_empty() {
         text += &format!("; hiding place: {}", find.hiding_place);

@@ -6,6 +6,7 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::event::{self as pb_event, Details};
 
 use crate::announcement::encode_digest;
+use crate::examination::{encode_amount, encode_subcategory};
 use crate::vocabulary::{encode_custom_family, encode_family};
 
 /// Encodes an event of the `Examination` area. Returns `None` for other events.
@@ -31,6 +32,8 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             correction: correction.clone(),
             found_before: *previous_record_had_finds,
             rules: rules.iter().map(|rule| rule.0).collect(),
+            duty: examination.duty().map(encode_amount),
+            fines: examination.fines().map(encode_amount),
         }),
         Event::PhotoAdded {
             inspection,
@@ -52,10 +55,8 @@ fn encode_find(find: &Find) -> pb_event::Find {
         goods: find.goods.clone(),
         quantity_thousandths: find.quantity.as_ref().map(|quantity| quantity.thousandths),
         unit: find.quantity.as_ref().map(|q| q.unit.clone()).unwrap_or_default(),
-        value: find.value.as_ref().map(|amount| pb::Amount {
-            hundredths: amount.hundredths,
-            currency: amount.currency.to_string(),
-        }),
+        value: find.value.as_ref().map(encode_amount),
         hiding_place: find.hiding_place.clone(),
+        subcategory: encode_subcategory(find.subcategory).into(),
     }
 }

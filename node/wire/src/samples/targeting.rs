@@ -90,9 +90,11 @@ fn examination() -> Examination {
             }),
             value: None,
             hiding_place: "floor".to_owned(),
+            subcategory: None,
         }],
         new_seal: "C-17".to_owned(),
         notes: Some(COMMITMENT),
+        charges: None,
     }
 }
 

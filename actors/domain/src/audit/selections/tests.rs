@@ -176,6 +176,7 @@ impl LogBuilder {
                 finds: Vec::new(),
                 new_seal: String::new(),
                 notes: None,
+                charges: None,
             },
             correction: None,
             found_before: None,

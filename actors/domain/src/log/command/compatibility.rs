@@ -104,6 +104,10 @@ impl CommandBody {
                 body: E::User(command), ..
             }) if command.needs_version_7() => Version::V7,
             Self::External(ExternalCommand {
+                body: E::Targeting(TargetingCommand::RecordExamination { examination, .. }),
+                ..
+            }) if examination.needs_version_7() => Version::V7,
+            Self::External(ExternalCommand {
                 body: E::ConfigureMail { .. } | E::PutInstallation { .. } | E::RequestCertificate { .. },
                 ..
             })

@@ -402,6 +402,7 @@ pub(crate) fn examination(has_find: bool) -> Examination {
         quantity: None,
         value: None,
         hiding_place: "floor".to_owned(),
+        subcategory: None,
     };
     Examination {
         method: Method::Full,
@@ -410,5 +411,6 @@ pub(crate) fn examination(has_find: bool) -> Examination {
         finds: Vec::from_iter(has_find.then_some(find)),
         new_seal: "C-17".to_owned(),
         notes: Some(NOTE),
+        charges: None,
     }
 }

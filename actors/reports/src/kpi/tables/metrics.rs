@@ -1,8 +1,11 @@
 //! The KPI sections with a row for each metric. They have a column for each scope, which is the period and set of lanes
 //! being reported on or compared.
 
+use std::collections::BTreeSet;
+
 use portcullis_domain::detail;
 use portcullis_domain::detail::{Detail, Value};
+use portcullis_domain::examination::Subcategory;
 use portcullis_domain::policy::Tier;
 use portcullis_domain::selection::Channel;
 
@@ -349,6 +352,37 @@ pub(super) fn costs(tallies: &[Tally], rates: Option<&CostRates>) -> Section {
         detail!("report-total-cost-definition"),
         CostRates::total_cost,
     );
+    table.section
+}
+
+/// Builds the section on revenue results. Each currency has its own rows.
+pub(super) fn revenue(tallies: &[Tally]) -> Section {
+    let note = detail!("report-revenue-note");
+    let mut table = MetricTable::new(tallies, "revenue", detail!("report-revenue"), Some(note));
+    for subcategory in Subcategory::ALL {
+        let title = match subcategory {
+            Subcategory::Tobacco => detail!("report-tobacco"),
+            Subcategory::Counterfeits => detail!("report-counterfeits"),
+            Subcategory::Undervaluation => detail!("report-undervaluation"),
+        };
+        let definition = detail!("report-subcategory-definition");
+        table.add_count(subcategory.as_str(), title, definition, &|t| {
+            t.subcategories.get(&subcategory).copied().unwrap_or(0)
+        });
+    }
+    for currency in BTreeSet::from_iter(tallies.iter().flat_map(|tally| tally.charges.keys())) {
+        let rows = [
+            ("duty", detail!("report-duty-assessed", currency)),
+            ("fines", detail!("report-fines-assessed", currency)),
+        ];
+        for (index, (name, title)) in rows.into_iter().enumerate() {
+            let id = format!("{name}_{}", currency.to_ascii_lowercase());
+            table.add_row(&id, title, detail!("report-charges-definition"), &|t| {
+                let hundredths = t.charges.get(currency).map_or(0, |sums| sums[index]);
+                Cell::Measure(Measure::new(hundredths as f64 / 100.0, Unit::Money))
+            });
+        }
+    }
     table.section
 }
 

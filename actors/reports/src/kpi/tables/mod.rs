@@ -7,7 +7,7 @@ use portcullis_domain::detail;
 use portcullis_domain::detail::Detail;
 
 use self::breakdowns::{daily, directions, lanes, missed_checks, sensors, sources, vessel_calls};
-use self::metrics::{costs, counts, misses, outcomes, throughput, times};
+use self::metrics::{costs, counts, misses, outcomes, revenue, throughput, times};
 use super::costs::CostRates;
 use super::tally::Tally;
 use crate::document::{Chart, ChartKind, Section};
@@ -24,6 +24,7 @@ pub(super) fn sections(tallies: &[Tally], rates: Option<&CostRates>) -> Vec<Sect
         throughput(tallies),
         times(tallies),
         costs(tallies, rates),
+        revenue(tallies),
         counts(tallies),
     ];
     for table in [daily, lanes, sources, sensors, directions, vessel_calls, missed_checks] {

@@ -1,0 +1,11 @@
+find-tobacco = Tabakwaren
+find-counterfeits = Fälschungen
+find-undervaluation = Unterbewertung
+exams-duty = Festgesetzte Abgaben
+exams-duty-currency = Währung der Abgaben
+exams-fines = Festgesetzte Geldbußen
+exams-fines-currency = Währung der Geldbußen
+exams-charge-invalid = { $field }: Geben Sie einen Betrag mit höchstens zwei Nachkommastellen und einen dreistelligen Währungscode wie EUR an.
+detail-examination-subcategory-invalid = Tabakwaren, Fälschungen und Unterbewertung gehören zu den nicht angemeldeten Waren
+detail-examination-charge-without-find = Abgaben und Geldbußen setzen einen Fund voraus; erfassen Sie, wofür sie festgesetzt wurden
+detail-name-look-alike = { $name } unterscheidet sich von { $existing } nur in Akzenten oder Großschreibung; wählen Sie einen unverwechselbaren Namen

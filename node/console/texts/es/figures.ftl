@@ -1,0 +1,21 @@
+# Model-translated.
+find-tobacco = Tabaco
+find-counterfeits = Falsificaciones
+find-undervaluation = Subvaloración
+exams-duty = Derechos e impuestos liquidados
+exams-duty-currency = Moneda de los derechos
+exams-fines = Multas impuestas
+exams-fines-currency = Moneda de las multas
+exams-charge-invalid = { $field }: indique un importe con dos decimales como máximo y un código de moneda de tres letras, como EUR.
+detail-examination-subcategory-invalid = el tabaco, las falsificaciones y la subvaloración pertenecen a las mercancías no declaradas
+detail-examination-charge-without-find = los derechos y las multas requieren un hallazgo; registre lo que los motiva
+detail-name-look-alike = { $name } solo difiere de { $existing } en acentos o mayúsculas; elija un nombre que no se preste a confusión
+detail-report-revenue = Resultados fiscales
+detail-report-revenue-note = Los importes son los liquidados, no los recaudados. Cada moneda se suma por separado, sin conversión.
+detail-report-tobacco = Tabaco
+detail-report-counterfeits = Falsificaciones
+detail-report-undervaluation = Subvaloración
+detail-report-subcategory-definition = Contenedores con un hallazgo de este tipo.
+detail-report-duty-assessed = Derechos e impuestos liquidados ({ $currency })
+detail-report-fines-assessed = Multas impuestas ({ $currency })
+detail-report-charges-definition = Suma de todos los reconocimientos de estos contenedores, tras la última corrección.

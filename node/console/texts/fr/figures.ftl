@@ -1,0 +1,21 @@
+# Model-translated.
+find-tobacco = Tabac
+find-counterfeits = Contrefaçons
+find-undervaluation = Sous-évaluation
+exams-duty = Droits et taxes liquidés
+exams-duty-currency = Monnaie des droits
+exams-fines = Amendes infligées
+exams-fines-currency = Monnaie des amendes
+exams-charge-invalid = { $field } : indiquez un montant à deux décimales au plus et un code de monnaie à trois lettres, par exemple EUR.
+detail-examination-subcategory-invalid = le tabac, les contrefaçons et la sous-évaluation relèvent des marchandises non déclarées
+detail-examination-charge-without-find = les droits et les amendes supposent une constatation ; enregistrez ce qui les motive
+detail-name-look-alike = { $name } ne diffère de { $existing } que par les accents ou la casse ; choisissez un nom qui ne prête pas à confusion
+detail-report-revenue = Résultats fiscaux
+detail-report-revenue-note = Les montants sont ceux liquidés, non ceux recouvrés. Chaque monnaie est totalisée séparément, sans conversion.
+detail-report-tobacco = Tabac
+detail-report-counterfeits = Contrefaçons
+detail-report-undervaluation = Sous-évaluation
+detail-report-subcategory-definition = Conteneurs ayant donné lieu à une telle constatation.
+detail-report-duty-assessed = Droits et taxes liquidés ({ $currency })
+detail-report-fines-assessed = Amendes infligées ({ $currency })
+detail-report-charges-definition = Somme de toutes les visites de ces conteneurs, après la dernière rectification.
