@@ -52,6 +52,10 @@ pub(crate) struct Comparison {
     analysts: ConfusionMatrix,
     without_reference_result: u64,
     unassessed: u64,
+    /// Flagged containers, with or without a reference result.
+    flagged: u64,
+    /// Those of them that never entered the officers' queue, because their lane only observes.
+    flagged_unqueued: u64,
     /// Newest first.
     disagreements: VecDeque<Row>,
 }
@@ -87,6 +91,11 @@ impl Comparison {
         let analysts = upheld.map(|item| item.verdict != ImageVerdict::Clear).max();
         let selection = facts.selection.filter(|item| item.stop_required || !item.scan);
         let overall = automatic.max(analysts).max(selection.map(|item| item.stop_required));
+        let overall = overall.max(facts.flagged_by_documents.then_some(true));
+        if overall == Some(true) {
+            self.flagged += 1;
+            self.flagged_unqueued += u64::from(facts.timeline.observed && facts.timeline.stopped_at.is_none());
+        }
         let Some((equipment, outcome)) = result else {
             self.without_reference_result += u64::from(overall.is_some());
             return;
@@ -194,7 +203,14 @@ pub fn report(source: &dyn Source, period: Period) -> Result<Document, Error> {
     Ok(Document::typed(
         detail!("report-agreement-with-the-present-process"),
         period,
-        [detail!("report-agreement-scope-note")],
+        [
+            detail!("report-agreement-scope-note"),
+            detail!(
+                "report-agreement-workload-note",
+                flagged = comparison.flagged,
+                unqueued = comparison.flagged_unqueued
+            ),
+        ],
         vec![agreement, disagreements],
     ))
 }
@@ -278,5 +294,26 @@ mod tests {
 
         let progress = crate::pilot::progress(&source, Timestamp(100)).unwrap();
         assert_eq!((progress.compared, progress.disagreements), (4, 2));
+    }
+
+    #[test]
+    fn a_container_is_flagged_if_an_enforcing_lane_would_need_an_officer() {
+        let facts = Facts::new(
+            InspectionNo(1),
+            Timestamp(1),
+            "T1".parse().unwrap(),
+            "tos".parse().unwrap(),
+        );
+        let (mut unread_text, mut opaque, mut clean) = (facts.clone(), facts.clone(), facts);
+        (unread_text.tier, unread_text.flagged_by_documents) = (Some(Tier::Release), true);
+        (opaque.tier, opaque.timeline.observed) = (Some(Tier::Review), true);
+        // An officer's hold, or a find by the present process, is no credit to the screening.
+        (clean.tier, clean.timeline.stopped_at) = (Some(Tier::Release), Some(Timestamp(2)));
+        let mut comparison = Comparison::default();
+        for facts in [unread_text, opaque, clean] {
+            comparison.add(&facts, Some(("MSKU1234565".parse().unwrap(), ReferenceOutcome::Found)));
+        }
+        assert_eq!((comparison.flagged, comparison.flagged_unqueued), (2, 1));
+        assert_eq!(comparison.overall.missed_finds, 1);
     }
 }

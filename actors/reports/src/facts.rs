@@ -58,6 +58,8 @@ pub struct Facts {
     /// The automatic recommendation (release, review or examination) based on evidence alone, ignoring holds and
     /// selections. `None` if the automatic assessment, called the conclusion, has not been made.
     pub tier: Option<Tier>,
+    /// Whether the documents needed an officer, for example because of unread text.
+    pub flagged_by_documents: bool,
     /// The sensors used in the conclusion, and whether each had a clear view, a degraded view or no view of the load.
     pub sensors: Vec<(Modality, DetectionCapability)>,
     /// Officers' rulings, oldest first.
@@ -186,6 +188,7 @@ impl Facts {
             selection: None,
             selected_by_risk: false,
             tier: None,
+            flagged_by_documents: false,
             sensors: Vec::new(),
             rulings: Vec::new(),
             examination: None,
@@ -247,6 +250,7 @@ impl Facts {
             selection: selection.map(|entry| SelectionSummary::from_selection(entry, case.examination_ppm())),
             selected_by_risk: grounds.any(|ground| matches!(ground, Ground::Risk(_) | Ground::Budget)),
             tier,
+            flagged_by_documents: case.is_flagged_by_documents(),
             sensors: measured
                 .filter_map(|entry| Some((entry.modality, entry.final_step()?.ability)))
                 .collect(),

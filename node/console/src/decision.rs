@@ -127,11 +127,17 @@ pub(crate) async fn panel(
     };
     let left_unreleased =
         case.headline.as_ref().map(pb::Headline::control) == Some(pb::headline::Control::LeftUnreleased);
+    let is_flagged = case
+        .conclusion
+        .as_ref()
+        .is_some_and(|item| matches!(item.tier(), pb::Tier::Review | pb::Tier::Exam));
+    let verdict_is_only_advice = is_flagged && case.stage() == pb::Stage::Observed;
     let title = match pending_ruling {
         Some(_) if user_has_ruled || !can_decide => say!("waits-for-another-officer"),
         Some(_) if is_ruling_hidden => say!("your-decision-as-second"),
         Some(_) => say!("your-decision-settles-it"),
         None if !needs_ruling && left_unreleased => say!("control-left-unreleased"),
+        None if verdict_is_only_advice => say!("flagged-while-observing"),
         None if !needs_ruling => say!("nothing-to-decide"),
         None if examination_due(&selection) => say!("awaiting-examination"),
         None if !can_decide => say!("waits-for-an-officer"),

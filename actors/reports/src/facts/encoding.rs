@@ -26,7 +26,7 @@ impl_canonical! {
     Facts {
         no, announced_at, terminal, source, stage, timeline, origin, dispatch, heading, defects, manifest_risk, selection,
         selected_by_risk, tier, sensors, rulings, examination, direction, call, image_readings, missed_checks, placeholder,
-        revenue
+        revenue, flagged_by_documents
     }
     Revenue { subcategories, duty, fines }
     MissedCheck { lane, source, name }

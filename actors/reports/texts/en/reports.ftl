@@ -221,7 +221,8 @@ report-containers-with-different-results = Containers with different results
 report-container = Container
 report-disagreements-truncated-note = The list ends after { $limit } containers. Choose a shorter period to see the others.
 report-agreement-with-the-present-process = Agreement with the present process
-report-agreement-scope-note = Portcullis flags a container if its automatic assessment, an image analyst or a selection asks for a check. A later release by an officer does not change that. Unread images count by their automatic assessment alone.
+report-agreement-scope-note = A container is flagged if, on an enforcing lane, it needs an officer because of its automatic assessment, its documents, an image analyst or a selection. A later release by an officer does not change that. Unread images count by their automatic assessment alone.
+report-agreement-workload-note = Flagged in this period: { $flagged }. Of these, { $unqueued } did not enter the queue, because their lane only observes. In enforcement, officers will decide those too.
 
 ## Analysts
 

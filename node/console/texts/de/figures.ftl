@@ -9,3 +9,4 @@ exams-charge-invalid = { $field }: Geben Sie einen Betrag mit höchstens zwei Na
 detail-examination-subcategory-invalid = Tabakwaren, Fälschungen und Unterbewertung gehören zu den nicht angemeldeten Waren
 detail-examination-charge-without-find = Abgaben und Geldbußen setzen einen Fund voraus; erfassen Sie, wofür sie festgesetzt wurden
 detail-name-look-alike = { $name } unterscheidet sich von { $existing } nur in Akzenten oder Großschreibung; wählen Sie einen unverwechselbaren Namen
+flagged-while-observing = Auffällig. Im verbindlichen Betrieb würde der Zoll entscheiden

@@ -6,3 +6,4 @@ exams-duty-currency = Currency of the duty
 exams-fines = Fines assessed
 exams-fines-currency = Currency of the fines
 exams-charge-invalid = { $field }: give an amount with at most two decimal places, and a three-letter currency code such as EUR.
+flagged-while-observing = Flagged. In enforcement, an officer would decide

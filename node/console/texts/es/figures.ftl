@@ -19,3 +19,5 @@ detail-report-subcategory-definition = Contenedores con un hallazgo de este tipo
 detail-report-duty-assessed = Derechos e impuestos liquidados ({ $currency })
 detail-report-fines-assessed = Multas impuestas ({ $currency })
 detail-report-charges-definition = Suma de todos los reconocimientos de estos contenedores, tras la última corrección.
+detail-report-agreement-workload-note = Señalados en este período: { $flagged }. De ellos, { $unqueued } no entraron en la cola porque su carril solo observa. En modo vinculante, los funcionarios también decidirán sobre ellos.
+flagged-while-observing = Señalado. En modo vinculante, decidiría un funcionario

@@ -19,3 +19,5 @@ detail-report-subcategory-definition = Conteneurs ayant donné lieu à une telle
 detail-report-duty-assessed = Droits et taxes liquidés ({ $currency })
 detail-report-fines-assessed = Amendes infligées ({ $currency })
 detail-report-charges-definition = Somme de toutes les visites de ces conteneurs, après la dernière rectification.
+detail-report-agreement-workload-note = Signalés sur cette période : { $flagged }. Parmi eux, { $unqueued } ne sont pas entrés dans la file d’attente, car leur voie est en observation seule. En mode contraignant, les agents statueront aussi sur ceux-ci.
+flagged-while-observing = Signalé. En mode contraignant, un agent statuerait

@@ -157,6 +157,16 @@ impl Inspection {
             && compared.any(|position| release.is_none_or(|release| release.at < self.evidence[position as usize].at))
     }
 
+    /// Returns whether the documents need an officer, or needed one: they contradict each other, name another port, or
+    /// have unread text or an unreadable value that a check depends on.
+    pub fn is_flagged_by_documents(&self) -> bool {
+        self.findings.iter().any(crate::screening::gate::needs_review)
+            || self.routing().direction == Some(crate::freight::routing::Direction::RemainingOnBoard)
+            || self
+                .undetermined_values()
+                .any(|value| Measurements::of(self, None).first_compared_with(value).is_some())
+    }
+
     /// Returns whether a scan is the first measurement to be compared with an unreadable declared value.
     pub(crate) fn meets_unread_value(&self, scan: &Scan, evidence: &[Evidence]) -> bool {
         let is_sound = |item: &Evidence| match item.modality {
