@@ -27,6 +27,8 @@ pub struct Progress {
     pub compared: u64,
     /// Compared containers on which the two processes disagree.
     pub disagreements: u64,
+    /// The time of the first X-ray scan, but no earlier than its container was announced.
+    pub first_scan_at: Option<Timestamp>,
     /// The last time that a lane was switched from observe-only to enforcement.
     pub enforced_at: Option<Timestamp>,
     /// The name of the last drill that passed.
@@ -88,6 +90,11 @@ pub fn progress(source: &dyn Source, now: Timestamp) -> Result<Progress, Error> 
             .sensors
             .iter()
             .any(|(modality, _)| *modality == Modality::Radiography);
+        if has_image {
+            let times = &facts.timeline;
+            let scanned_at = times.pass_at.unwrap_or(times.changed_at).max(facts.announced_at);
+            progress.first_scan_at = Some(progress.first_scan_at.map_or(scanned_at, |first| first.min(scanned_at)));
+        }
         progress.decided += u64::from(!facts.rulings.is_empty());
         progress.compliant_scans +=
             u64::from(has_image && may_count_as_compliant(facts.stage) && facts.had_threat() != Some(true));

@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 
 use portcullis_client::signal::shutdown_signal;
 use portcullis_config::DailyTime;
+use portcullis_domain::manifest::TEXT_MAX;
 use portcullis_gateway::lease::{FailoverArgs, Lease};
 use portcullis_proto::v1;
 use portcullis_proto::v1::update_job_request::{Progress, Success, Update};
@@ -201,6 +202,15 @@ fn store_url(destination: &Path) -> Result<String, Failure> {
     let url = absolute.and_then(|path| url::Url::from_file_path(path).ok());
     url.map(String::from)
         .ok_or_else(|| Failure::usage("--backup-to", "expected a directory or a URL"))
+}
+
+/// Returns a store's URL for the log, without the parts that could hold a secret. Empty if it cannot be logged.
+fn public_store_url(store_url: &str) -> String {
+    let public = url::Url::parse(store_url).map(|url| {
+        let location = &url[url::Position::BeforeHost..url::Position::AfterPath];
+        format!("{}://{location}", url.scheme())
+    });
+    public.ok().filter(|url| url.len() <= TEXT_MAX).unwrap_or_default()
 }
 
 impl Worker {
@@ -472,13 +482,17 @@ impl Worker {
         }
         result?;
         if job.kind() != v1::JobKind::Training {
-            return Ok(Success::default());
+            return Ok(Success {
+                store: public_store_url(&self.store_url),
+                ..Success::default()
+            });
         }
         let report_html = files::read(&training_dir.join("report.html"))?.into();
         let propose = async || policy::propose_trained(&self.global, &training_dir, &self.options).await;
         Ok(Success {
             result: Some(self.retry(propose).await?),
             report_html,
+            store: String::new(),
         })
     }
 
@@ -545,5 +559,14 @@ mod tests {
         assert_eq!(seconds(Some("never"), true), Some(None));
         assert_eq!(seconds(Some("5m"), false), Some(Some(300)));
         assert_eq!(seconds(Some("0"), true), None);
+    }
+
+    #[test]
+    fn the_logged_store_has_no_credentials() {
+        assert_eq!(
+            public_store_url("s3://key:secret@customs/port?token=1"),
+            "s3://customs/port"
+        );
+        assert_eq!(public_store_url("file:///mnt/backup"), "file:///mnt/backup");
     }
 }

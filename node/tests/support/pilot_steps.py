@@ -215,7 +215,7 @@ def examine_and_seize(office: Office) -> None:
 def back_up_and_test_a_restore(office: Office) -> None:
     admin = office.admin
     # The worker starts with one job of each kind, and a kind cannot be requested twice at once.
-    admin.waits_for("/pilot", "#criterion-restore [data-state=met]", say("pilot-met"))
+    admin.waits_for("/pilot", "#criterion-restore", like("pilot-backup-folder"))
     admin.navigate("/equipment")
     admin.sees("#last-good", say("equipment-nightly"))
     for button, kind in [("equipment-back-up", "job-backup"), ("equipment-test", "job-test-restore")]:

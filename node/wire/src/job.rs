@@ -85,6 +85,9 @@ pub fn decode_update_job(request: pb::UpdateJobRequest, hash_report: impl FnOnce
         },
         Update::Failure(cause) => JobUpdate::Failure(invalid::bounded_text("failure", cause, TEXT_MAX)?),
         Update::Success(success) if success == Success::default() => JobUpdate::Success(None),
+        Update::Success(success) if success.result.is_none() && success.report_html.is_empty() => {
+            JobUpdate::SuccessWithStore(invalid::bounded_text("success.store", success.store, TEXT_MAX)?)
+        }
         Update::Success(success) => JobUpdate::Success(Some(decode_result(success, hash_report).within("success")?)),
     };
     let job = EntryNo(request.job);
@@ -176,6 +179,7 @@ pub(crate) fn encode_change(change: &JobChange) -> Details {
             JobUpdate::Claim => ("claimed", Some(job.0), None, ""),
             JobUpdate::Progress { step, .. } => ("progressed", Some(job.0), None, step.as_str()),
             JobUpdate::Failure(cause) => ("failed", Some(job.0), None, cause.as_str()),
+            JobUpdate::SuccessWithStore(store) => ("succeeded", Some(job.0), None, store.as_str()),
             JobUpdate::Success(_) => ("succeeded", Some(job.0), None, ""),
         },
     };

@@ -78,6 +78,7 @@ pub fn encode_progress(progress: Progress, shipments: u64) -> pb::GetPilotProgre
         shipments,
         compared: progress.compared,
         disagreements: progress.disagreements,
+        first_scan_at_ms: progress.first_scan_at.map(|at| at.0),
         enforced_at_ms: progress.enforced_at.map(|at| at.0),
         passed_drill: progress.passed_drill.unwrap_or_default(),
     }

@@ -153,9 +153,13 @@ pub enum JobUpdate {
     Failure(String),
     /// The job succeeded. Only training has a result.
     Success(Option<TrainingResult>),
+    /// A backup or a test restore succeeded with this store, which becomes the job's detail. Needs cluster version 7.
+    SuccessWithStore(String),
 }
 
-canonical!(enum JobUpdate { 1 => Claim, 2 => Progress { step, percent }, 3 => Failure(cause), 4 => Success(result) });
+canonical!(enum JobUpdate {
+    1 => Claim, 2 => Progress { step, percent }, 3 => Failure(cause), 4 => Success(result), 5 => SuccessWithStore(store)
+});
 
 /// One job.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -206,6 +210,7 @@ impl Job {
                 self.percent = percent;
             }
             JobUpdate::Failure(cause) => self.set_state(JobState::Failed, cause, at),
+            JobUpdate::SuccessWithStore(store) => self.set_state(JobState::Succeeded, store, at),
             JobUpdate::Success(result) => {
                 self.set_state(JobState::Succeeded, String::new(), at);
                 self.result = result;

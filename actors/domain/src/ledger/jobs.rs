@@ -93,6 +93,9 @@ impl Ledger {
             JobUpdate::Success(result) if result.is_some() != (job.spec.kind() == JobKind::Training) => {
                 refuse(InvalidArgument, "success.result", detail!("job-result-mismatch"))
             }
+            JobUpdate::SuccessWithStore(store) if job.spec.kind() == JobKind::Training || store.len() > TEXT_MAX => {
+                refuse(InvalidArgument, "success.store", detail!("job-result-mismatch"))
+            }
             JobUpdate::Success(Some(result)) if !self.policies.contains_key(&result.policy) => refuse(
                 InvalidArgument,
                 "success.result.policy_sha256",
@@ -239,5 +242,26 @@ mod tests {
         );
         let job = start(ledger, 2, training(100_000));
         assert_eq!(report(ledger, 4, job, JobUpdate::Success(None)), Err(InvalidArgument));
+    }
+
+    #[test]
+    fn a_backup_records_its_store_from_cluster_version_7() {
+        use crate::base::version::Version;
+        let ledger = &mut bootstrapped_ledger();
+        let job = start(ledger, 1, JobSpec::Backup);
+        let update = JobUpdate::SuccessWithStore("s3://customs/backups".to_owned());
+        report(ledger, 4, job, update.clone()).unwrap();
+        let backup = ledger.jobs().last_successful(JobKind::Backup).unwrap();
+        assert_eq!(backup.detail, "s3://customs/backups");
+
+        let mut command = CommandBody::External(ExternalCommand {
+            source: SourceId::new("test").unwrap(),
+            request: RequestId::new("r").unwrap(),
+            principal: Principal::new("worker").unwrap(),
+            body: ExternalBody::Job(JobChange::Update { job, update }),
+        });
+        assert_eq!(command.required_version(), Version::V7);
+        command.downgrade_to(Version::V6);
+        assert_eq!(command.required_version(), Version::V6);
     }
 }

@@ -141,14 +141,26 @@ fn unacknowledged_alarms(frame: &Frame, kind: &str) -> usize {
         .count()
 }
 
-fn evaluate_job_age(frame: &Frame, job: Option<&pb::Job>, age_max_ms: u64) -> Evaluation {
-    job.map_or_else(no_data_yet, |job| {
-        let age_ms = frame.now().saturating_sub(job.finished_at_ms);
-        (
-            State::met_if(age_ms <= age_max_ms),
-            say!("pilot-last-success", time = format_duration(age_ms)),
-        )
-    })
+/// Evaluates the last successful backup or test restore. Its backup must have begun after the first scan.
+fn evaluate_job(frame: &Frame, data: &ChecklistData, job: Option<&pb::Job>, age_max_ms: u64) -> Evaluation {
+    let Some(job) = job else { return no_data_yet() };
+    // A test restore reads the newest backup. If that is no longer listed, the test's own time has to do.
+    let mut listed = data.jobs.iter().flat_map(|listed| &listed.jobs);
+    let backup = listed.find(|other| {
+        (other.kind(), other.state()) == (pb::JobKind::Backup, pb::JobState::Succeeded)
+            && other.finished_at_ms <= job.finished_at_ms
+    });
+    let backed_up_at_ms = backup.unwrap_or(job).requested_at_ms;
+    let has_scans = data.progress.first_scan_at_ms.is_some_and(|at| at <= backed_up_at_ms);
+    let age_ms = frame.now().saturating_sub(job.finished_at_ms);
+    let mut sentences = vec![say!("pilot-last-success", time = format_duration(age_ms)) + "."];
+    sentences.extend((!has_scans).then(|| say!("pilot-backup-without-scans")));
+    sentences.push(match job.detail.strip_prefix("file://") {
+        Some(folder) => say!("pilot-backup-folder", folder = folder),
+        None if job.detail.is_empty() => say!("pilot-backup-store-unknown"),
+        None => say!("pilot-backup-store", store = &job.detail),
+    });
+    (State::met_if(has_scans && age_ms <= age_max_ms), sentences.join(" "))
 }
 
 fn connection_criteria(frame: &Frame, data: &ChecklistData) -> Vec<Criterion> {
@@ -162,10 +174,10 @@ fn connection_criteria(frame: &Frame, data: &ChecklistData) -> Vec<Criterion> {
     let decided = (State::met_if(decided > 0), say!("pilot-decided-now", count = decided));
     let jobs = data.jobs.as_ref();
     let backup = jobs.map_or_else(no_permission, |jobs| {
-        evaluate_job_age(frame, jobs.last_good_backup.as_ref(), BACKUP_AGE_MAX_MS)
+        evaluate_job(frame, data, jobs.last_good_backup.as_ref(), BACKUP_AGE_MAX_MS)
     });
     let restore = jobs.map_or_else(no_permission, |jobs| {
-        evaluate_job_age(frame, jobs.last_good_test_restore.as_ref(), u64::MAX)
+        evaluate_job(frame, data, jobs.last_good_test_restore.as_ref(), u64::MAX)
     });
     vec![
         ("scans", say!("pilot-scans"), scans),
@@ -343,6 +355,7 @@ mod tests {
             [Unmet, Met, Unmet, Manual, Manual]
         );
         (data.scans_last_day, data.progress.decided, data.progress.enforced_at_ms) = (40, 1, Some(0));
+        data.progress.first_scan_at_ms = Some(0);
         data.jobs = Some(pb::ListJobsResponse {
             last_good_backup: Some(pb::Job::default()),
             last_good_test_restore: Some(pb::Job::default()),
@@ -380,6 +393,33 @@ mod tests {
                 ..Default::default()
             };
             assert_eq!(evaluate_hold_rate(&run, interval).0, expected);
+        }
+    }
+
+    #[test]
+    fn a_backup_from_before_the_first_scan_counts_for_neither_criterion() {
+        let job = |kind: pb::JobKind, at_ms: u64| pb::Job {
+            kind: kind.into(),
+            state: pb::JobState::Succeeded.into(),
+            requested_at_ms: at_ms,
+            finished_at_ms: at_ms + 1,
+            detail: "file:///mnt/backup".to_owned(),
+            ..Default::default()
+        };
+        let (backup, restore) = (job(pb::JobKind::Backup, 10), job(pb::JobKind::TestRestore, 30));
+        let (frame, mut data) = (Frame::for_test("person/ana", &[]), ChecklistData::default());
+        data.jobs = Some(pb::ListJobsResponse {
+            jobs: vec![restore.clone(), backup.clone()],
+            last_good_backup: Some(backup),
+            last_good_test_restore: Some(restore),
+            ..Default::default()
+        });
+        for (first_scan_at_ms, expected) in [(None, Unmet), (Some(20), Unmet), (Some(5), Met)] {
+            data.progress.first_scan_at_ms = first_scan_at_ms;
+            for (_, _, (state, details)) in connection_criteria(&frame, &data).split_off(3) {
+                assert_eq!(state, expected, "{details}");
+                assert!(details.contains("/mnt/backup"), "{details}");
+            }
         }
     }
 }

@@ -10,3 +10,7 @@ detail-examination-subcategory-invalid = Tabakwaren, Fälschungen und Unterbewer
 detail-examination-charge-without-find = Abgaben und Geldbußen setzen einen Fund voraus; erfassen Sie, wofür sie festgesetzt wurden
 detail-name-look-alike = { $name } unterscheidet sich von { $existing } nur in Akzenten oder Großschreibung; wählen Sie einen unverwechselbaren Namen
 flagged-while-observing = Auffällig. Im verbindlichen Betrieb würde der Zoll entscheiden
+pilot-backup-without-scans = Diese Sicherung enthält keine Scans. Wiederholen Sie das nach dem ersten Scan.
+pilot-backup-folder = Ziel: der Ordner { $folder }. Prüfen Sie, dass er nicht auf der Platte dieses Rechners liegt.
+pilot-backup-store = Ziel: { $store }
+pilot-backup-store-unknown = Das Ziel wurde nicht erfasst.

@@ -7,3 +7,7 @@ exams-fines = Fines assessed
 exams-fines-currency = Currency of the fines
 exams-charge-invalid = { $field }: give an amount with at most two decimal places, and a three-letter currency code such as EUR.
 flagged-while-observing = Flagged. In enforcement, an officer would decide
+pilot-backup-without-scans = That backup has no scans. Repeat this after the first scan.
+pilot-backup-folder = Destination: the folder { $folder }. Check that it is not on this machine's own disk.
+pilot-backup-store = Destination: { $store }
+pilot-backup-store-unknown = Its destination was not recorded.

@@ -21,3 +21,7 @@ detail-report-fines-assessed = Multas impuestas ({ $currency })
 detail-report-charges-definition = Suma de todos los reconocimientos de estos contenedores, tras la última corrección.
 detail-report-agreement-workload-note = Señalados en este período: { $flagged }. De ellos, { $unqueued } no entraron en la cola porque su carril solo observa. En modo vinculante, los funcionarios también decidirán sobre ellos.
 flagged-while-observing = Señalado. En modo vinculante, decidiría un funcionario
+pilot-backup-without-scans = Esa copia de seguridad no contiene escaneos. Repítalo después del primer escaneo.
+pilot-backup-folder = Destino: la carpeta { $folder }. Compruebe que no esté en el disco de esta máquina.
+pilot-backup-store = Destino: { $store }
+pilot-backup-store-unknown = No se registró su destino.

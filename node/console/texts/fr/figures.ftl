@@ -21,3 +21,7 @@ detail-report-fines-assessed = Amendes infligées ({ $currency })
 detail-report-charges-definition = Somme de toutes les visites de ces conteneurs, après la dernière rectification.
 detail-report-agreement-workload-note = Signalés sur cette période : { $flagged }. Parmi eux, { $unqueued } ne sont pas entrés dans la file d’attente, car leur voie est en observation seule. En mode contraignant, les agents statueront aussi sur ceux-ci.
 flagged-while-observing = Signalé. En mode contraignant, un agent statuerait
+pilot-backup-without-scans = Cette sauvegarde ne contient aucun scan. Recommencez après le premier scan.
+pilot-backup-folder = Destination : le dossier { $folder }. Vérifiez qu’il n’est pas sur le disque de cette machine.
+pilot-backup-store = Destination : { $store }
+pilot-backup-store-unknown = Sa destination n’a pas été enregistrée.

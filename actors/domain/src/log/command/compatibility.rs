@@ -12,6 +12,7 @@ use crate::base::detail::legacy;
 use crate::base::finding::{Finding, FindingCode};
 use crate::base::id::SampleNo;
 use crate::base::version::Version;
+use crate::cluster::job::{JobChange, JobUpdate};
 use crate::freight::goods_text::intake;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::manifest::{FINDINGS_MAX, Manifest, TEXT_MAX};
@@ -180,6 +181,14 @@ impl CommandBody {
             Self::Cluster(C::ExpireHouseBills { .. }) => Version::V6,
             // Allowed at any version, because the node that restores a backup is the new cluster's only member.
             Self::Cluster(C::RestoreFrozen { .. }) => Version::V1,
+            Self::External(ExternalCommand {
+                body:
+                    E::Job(JobChange::Update {
+                        update: JobUpdate::SuccessWithStore(_),
+                        ..
+                    }),
+                ..
+            }) => Version::V7,
             Self::External(ExternalCommand { body: E::Job(_), .. }) => Version::V6,
             Self::External(ExternalCommand {
                 body: E::Recovery(_), ..
@@ -451,6 +460,12 @@ impl CommandBody {
         self.downgrade_content_to(version);
         if version < Version::V7 {
             self.downgrade_record_to(version);
+            if let Self::External(command) = self
+                && let ExternalBody::Job(JobChange::Update { update, .. }) = &mut command.body
+                && matches!(update, JobUpdate::SuccessWithStore(_))
+            {
+                *update = JobUpdate::Success(None);
+            }
             legacy::downgrade(self);
         }
     }
