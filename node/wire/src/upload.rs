@@ -6,7 +6,7 @@ use portcullis_domain::command::{DocumentCommand, ExternalBody, ExternalCommand}
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::Digest;
 use portcullis_domain::ledger::{ExitPreview, OrderEffect};
-use portcullis_domain::manifest::{Manifest, PartyDetails, Personal};
+use portcullis_domain::manifest::{Manifest, PartyDetails, PartyRole, Personal};
 use portcullis_domain::outcome::Applied;
 use portcullis_domain::report::ReportKind;
 use portcullis_proto::v1 as pb;
@@ -61,34 +61,53 @@ pub fn encode_container_preview(
         Some(DocumentCommand::Restow(_)) => ("restow", &empty_manifest),
         _ => ("", &empty_manifest),
     };
-    let parties = manifest.parties.iter().filter_map(|party| match &party.identity {
-        Personal::Open { value, .. } => Some(PartyDetails::parse(value).name),
-        Personal::Sealed(_) => None,
-    });
+    let mut shortened = Vec::new();
+    let mut first_items = |list: &str, mut items: Vec<String>| {
+        shortened.extend((items.len() > PREVIEW_ITEMS_MAX).then(|| list.to_owned()));
+        items.truncate(PREVIEW_ITEMS_MAX);
+        Vec::from_iter(items.iter().map(|item| item.trim().to_owned()))
+    };
+    let goods = manifest.goods.iter();
+    let goods = goods.map(|item| format!("{} {}", item.commodity_code, item.description));
+    let bills = manifest
+        .routing
+        .bills
+        .iter()
+        .map(|bill| bill.number.as_str().to_owned());
     let masses = manifest.goods.iter().filter_map(|item| item.gross_mass_g);
     result.findings.truncate(PREVIEW_ITEMS_MAX);
     pb::PreviewedContainer {
         result: Some(result),
         kind: kind.to_owned(),
-        goods: first_items(
-            manifest
-                .goods
-                .iter()
-                .map(|item| format!("{} {}", item.commodity_code, item.description)),
-        ),
-        parties: first_items(parties),
-        seals: first_items(manifest.seals.iter()),
-        bills: first_items(manifest.routing.bills.iter().map(|bill| bill.number.as_str())),
+        goods: first_items("goods", goods.collect()),
+        parties: first_items("parties", party_names(manifest)),
+        seals: first_items("seals", manifest.seals.iter().map(ToString::to_string).collect()),
+        bills: first_items("bills", bills.collect()),
         gross_mass_g: manifest.gross_mass_g.or(masses.reduce(u64::saturating_add)),
         empty: manifest.empty,
+        shortened,
     }
 }
 
-fn first_items(items: impl Iterator<Item = impl ToString>) -> Vec<String> {
-    items
-        .take(PREVIEW_ITEMS_MAX)
-        .map(|item| item.to_string().trim().to_owned())
-        .collect()
+/// Returns the distinct names of the parties. The receiver comes first and the sender next, so that both are shown.
+fn party_names(manifest: &Manifest) -> Vec<String> {
+    let mut parties = Vec::from_iter(manifest.parties.iter());
+    parties.sort_by_key(|party| match party.role {
+        PartyRole::Consignee | PartyRole::Importer => 0,
+        PartyRole::Consignor | PartyRole::Exporter => 1,
+        PartyRole::Other => 3,
+        _ => 2,
+    });
+    let mut names = Vec::new();
+    for party in parties {
+        if let Personal::Open { value, .. } = &party.identity {
+            let name = PartyDetails::parse(value).name.to_owned();
+            if !names.contains(&name) {
+                names.push(name);
+            }
+        }
+    }
+    names
 }
 
 /// Encodes the effect of a scan order.
@@ -209,5 +228,23 @@ mod tests {
                 "{previewed:?}"
             );
         }
+    }
+
+    #[test]
+    fn the_preview_shows_the_consignee_first_and_each_name_once() {
+        let party = |role: PartyRole, name: &str| portcullis_domain::manifest::Party {
+            role,
+            identity: Personal::Open {
+                salt: [1; 16],
+                value: name.to_owned(),
+            },
+        };
+        let mut parties = Vec::from(["a", "a", "b", "c", "d", "e"].map(|name| party(PartyRole::Carrier, name)));
+        parties.push(party(PartyRole::Consignee, "Receiver"));
+        let manifest = Manifest {
+            parties,
+            ..Manifest::default()
+        };
+        assert_eq!(party_names(&manifest), ["Receiver", "a", "b", "c", "d", "e"]);
     }
 }

@@ -159,7 +159,12 @@ fn table(containers: &[pb::PreviewedContainer]) -> Markup {
         say!("visit-bills"),
         say!("upload-remarks"),
     ];
-    let lines = |texts: &[String]| html! { @for text in texts { div { (text) } } };
+    let lines = |row: &pb::PreviewedContainer, list: &str, texts: &[String]| {
+        html! {
+            @for text in texts { div { (text) } }
+            @if row.shortened.iter().any(|name| name == list) { div.m { (say!("upload-and-more")) } }
+        }
+    };
     let kind = |kind: &str| match kind {
         "" | "restow" => say!("upload-row-skipped"),
         "cancellation" => say!("upload-cancellation"),
@@ -174,11 +179,11 @@ fn table(containers: &[pb::PreviewedContainer]) -> Markup {
                     tr {
                         td { (container_number(&result.equipment_id)) }
                         td { (kind(&row.kind)) }
-                        td { @if row.empty { (say!("documents-empty")) } (lines(&row.goods)) }
-                        td { (lines(&row.parties)) }
+                        td { @if row.empty { (say!("documents-empty")) } (lines(row, "goods", &row.goods)) }
+                        td { (lines(row, "parties", &row.parties)) }
                         td.nw { @if let Some(grams) = row.gross_mass_g { (format_number(grams / 1000)) " kg" } }
-                        td { (lines(&row.seals)) }
-                        td { (lines(&row.bills)) }
+                        td { (lines(row, "seals", &row.seals)) }
+                        td { (lines(row, "bills", &row.bills)) }
                         td { (results::remarks(&result)) }
                     }
                 }
@@ -287,5 +292,14 @@ mod tests {
             ..Default::default()
         };
         assert_eq!(table(&[row]).into_string().matches("&lt;img src=x&gt;").count(), 4);
+    }
+
+    #[test]
+    fn says_which_list_is_shortened() {
+        let row = pb::PreviewedContainer {
+            shortened: vec!["parties".to_owned()],
+            ..Default::default()
+        };
+        assert_eq!(table(&[row]).into_string().matches("and more").count(), 1);
     }
 }

@@ -14,3 +14,4 @@ pilot-backup-without-scans = Diese Sicherung enthält keine Scans. Wiederholen S
 pilot-backup-folder = Ziel: der Ordner { $folder }. Prüfen Sie, dass er nicht auf der Platte dieses Rechners liegt.
 pilot-backup-store = Ziel: { $store }
 pilot-backup-store-unknown = Das Ziel wurde nicht erfasst.
+upload-and-more = und weitere

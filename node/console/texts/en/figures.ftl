@@ -11,3 +11,4 @@ pilot-backup-without-scans = That backup has no scans. Repeat this after the fir
 pilot-backup-folder = Destination: the folder { $folder }. Check that it is not on this machine's own disk.
 pilot-backup-store = Destination: { $store }
 pilot-backup-store-unknown = Its destination was not recorded.
+upload-and-more = and more

@@ -25,3 +25,4 @@ pilot-backup-without-scans = Esa copia de seguridad no contiene escaneos. Repít
 pilot-backup-folder = Destino: la carpeta { $folder }. Compruebe que no esté en el disco de esta máquina.
 pilot-backup-store = Destino: { $store }
 pilot-backup-store-unknown = No se registró su destino.
+upload-and-more = y más

@@ -25,3 +25,4 @@ pilot-backup-without-scans = Cette sauvegarde ne contient aucun scan. Recommence
 pilot-backup-folder = Destination : le dossier { $folder }. Vérifiez qu’il n’est pas sur le disque de cette machine.
 pilot-backup-store = Destination : { $store }
 pilot-backup-store-unknown = Sa destination n’a pas été enregistrée.
+upload-and-more = et d’autres
