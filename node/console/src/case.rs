@@ -177,7 +177,11 @@ async fn show(api: ApiClient, frame: Frame, inspection: u64, fields: &Fields, re
         @if frame.may_call("InspectionService/Adjudicate") { a.btn.jump href="#decide" { (say!("decide")) } }
         (crate::assets::script("/case.js"))
     };
-    let title = format!("{}, {}", case.equipment_id, verdict::status(case));
+    let title = format!(
+        "{}, {}",
+        crate::formatting::container_name(&case.equipment_id),
+        verdict::status(case)
+    );
     frame.page(View::Queue, &title, "", &content)
 }
 

@@ -24,7 +24,7 @@ use crate::controls::{
     redirect_with_outcome,
 };
 use crate::form::Fields;
-use crate::formatting::container_number;
+use crate::formatting::{container_name, container_number};
 use crate::frame::{Frame, View, load_error_page, refusal_page, status_message};
 use crate::language::say;
 use crate::{bills, gate};
@@ -265,7 +265,7 @@ async fn show(
             }
         }
     };
-    let title = say!("exams-of", container = &case.equipment_id);
+    let title = say!("exams-of", container = container_name(&case.equipment_id));
     frame.page(View::Examinations, &title, "", &content)
 }
 

@@ -34,9 +34,20 @@ pub(crate) fn container_number(id: &str) -> Markup {
         @if is_standard {
             span.id { span { (id[..4]) } i { (id[4..10]) } b { (id[10..]) } }
         } @else {
-            span.id { (id) }
+            span.id title=[placeholder_tag(id).map(|_| id)] { (container_name(id)) }
         }
     }
+}
+
+/// Returns a container's number or, for a record without one, says so.
+pub(crate) fn container_name(id: &str) -> String {
+    placeholder_tag(id).map_or_else(|| id.to_owned(), |tag| say!("container-without-number", tag = tag))
+}
+
+/// Returns the last digits of a placeholder such as `NOID3D7BC00466910`, which tell such records apart.
+fn placeholder_tag(id: &str) -> Option<&str> {
+    let digits = id.strip_prefix("NOID").filter(|digits| digits.len() == 13)?;
+    digits.get(9..)
 }
 
 /// Renders the engine's recommendation as a badge.
@@ -453,5 +464,11 @@ mod tests {
             ("−20.8".to_owned(), "+8.8".to_owned())
         );
         assert_eq!(in_german(|| format_decibans(-20_756, true)), "−20,8");
+    }
+
+    #[test]
+    fn a_record_without_a_container_number_says_so() {
+        assert_eq!(container_name("NOID3D7BC00466910"), "No number (6910)");
+        assert_eq!(container_name("NOID1234565"), "NOID1234565");
     }
 }

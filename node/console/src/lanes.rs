@@ -222,7 +222,7 @@ fn totals(frame: &Frame, listed: &pb::ListLanesResponse) -> Markup {
         div.tot {
             dl {
                 @for (name, value) in &metrics { div { dt { (name) } dd { (value) } } }
-                div { dt { (say!("scanned-last-hour")) } dd { (format_number(scanned.into())) " " small { (say!("of-planned", count = capacity)) } } }
+                div { dt { (say!("scanned-last-hour")) } dd { (format_number(scanned.into())) @if capacity > 0 { " " small { (say!("of-planned", count = capacity)) } } } }
                 div { dt { (say!("wait-for-an-officer")) } dd { a href="/queue" { (format_number(awaiting_officer)) } } }
             }
         }

@@ -214,7 +214,11 @@ fn account_entry(frame: &Frame, user: &pb::User) -> Markup {
         terminal => format!("{} ({terminal})", role_label(grant.role())),
     }));
     // Until the account is confirmed, four-eyes rules treat the user as the same person as these names.
-    let aliases = Vec::from_iter(user.counts_as.iter().map(|name| person_name(name))).join(", ");
+    let aliases = user.counts_as.iter().map(|name| match name.as_str() {
+        "system/root" => say!("people-installer"),
+        name => person_name(name).to_owned(),
+    });
+    let aliases = Vec::from_iter(aliases).join(", ");
     html! {
         li data-user=(person_name(&user.name)) {
             header {

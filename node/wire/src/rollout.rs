@@ -181,6 +181,7 @@ pub(crate) fn encode_comparison(comparison: &Comparison) -> pb::PolicyComparison
         // Whether the active policy holds the container as a nuclear threat while the candidate is more lenient.
         nuclear: comparison.nuclear,
         because: comparison.reason.as_ref().map(describe_reason).unwrap_or_default(),
+        reason: comparison.reason.as_ref().map(crate::inspection::encode_reason),
     }
 }
 

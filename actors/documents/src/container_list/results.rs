@@ -335,6 +335,21 @@ mod tests {
     }
 
     #[test]
+    fn reads_the_customs_terms_for_a_release() {
+        for term in [
+            "mainlevée",
+            "MAINLEVEE",
+            "Levante",
+            "levante autorizado",
+            "Liberación",
+            "desaduanado",
+        ] {
+            let outcome = row(&format!("TSTU5600011,{term},")).map(|result| result.outcome);
+            assert_eq!(outcome, Ok(ReferenceOutcome::Released), "{term}");
+        }
+    }
+
+    #[test]
     fn reads_the_labels_of_the_console() {
         use ReferenceOutcome::{Found, Released, Stopped};
         for catalogue in [

@@ -61,7 +61,7 @@ finding_codes! {
     26 ElementMissing "ELEMENT_MISSING" "An element required by the standard is missing.",
     27 ElementMisplaced "ELEMENT_MISPLACED" "An element is not in the position that the standard specifies.",
     28 ValueSpelling "VALUE_SPELLING" "A value has a non-standard format and was read as intended.",
-    29 ElementUnused "ELEMENT_UNUSED" "An element that carries goods, mass, time or calibration was not used.",
+    29 ElementUnused "ELEMENT_UNUSED" "Part of the file was not used.",
     30 TextUnread "TEXT_UNREAD" "Text that may name a party or goods was not read, and so not screened.",
     31 CheckValueUnreadable "CHECK_VALUE_UNREADABLE" "A declared value that a check compares with could not be read.",
     // About declarations.

@@ -255,7 +255,7 @@ fn describe_circumstance(circumstance: Circumstance, grounds: &[&str]) -> String
         Circumstance::Referred => "An officer referred it for examination",
         Circumstance::GoodsChanged => "Its documents and reports disagree",
         // The reason for stopping the container has ended, but the case is still open.
-        Circumstance::Ended => "It was stopped earlier and still needs a decision",
+        Circumstance::Ended => "It has no release yet, and needs an officer's decision",
         Circumstance::NotScanned => "No scan was required",
         Circumstance::ScanWaived => "Two officers waived its scan",
         Circumstance::LeftUnreleased => "A gate reported that it left without a release",

@@ -87,7 +87,7 @@ pub enum Circumstance {
     Referred,
     /// The container's documents and reports contradict each other.
     GoodsChanged,
-    /// The reason for stopping the container no longer applies, but a ruling is still needed.
+    /// The reason for stopping the container no longer applies, or its observation has ended, and a ruling is needed.
     Ended,
     /// The container was released on its documents, without a scan.
     NotScanned,

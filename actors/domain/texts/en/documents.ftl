@@ -151,7 +151,7 @@ layout-value-unused = the layout does not use this value
 
 list-cell-unreadable = ignored: it is not { $expected }
 list-column-ignored = the mapping ignores the column
-list-column-unused = the column is not used
+list-column-unused = the meaning of this column is unknown; if it matters, choose one in the upload's preview or in a mapping
 list-empty-too-heavy = it is too high for a container that is listed as empty; read the original
 list-full-and-empty = it is listed as both, and counts as full
 list-hidden-columns-read = its hidden columns were read

@@ -6,9 +6,10 @@ use portcullis_proto::v1 as pb;
 use super::PAGE_PATH;
 use crate::controls::{case_link, reason_form};
 use crate::formatting::{format_number, format_one_decimal, hex, person_name, tier_badge, time};
-use crate::frame::{Frame, format_sentence};
+use crate::frame::Frame;
 use crate::input_format::{ppm_as_percent, short_date};
 use crate::language::say;
+use crate::verdict::reason_sentence;
 
 const TIERS: [pb::Tier; 3] = [pb::Tier::Release, pb::Tier::Review, pb::Tier::Exam];
 
@@ -144,7 +145,7 @@ fn disagreements(now: u64, baseline: &str, run: &pb::Rollout) -> Markup {
                                 td { (case_link(&disagreement.equipment_id, Some(disagreement.inspection))) " " span.m.s { (time(disagreement.at_ms, now)) } }
                                 td data-label=(baseline) { (tier_badge(disagreement.active())) }
                                 td data-label=(run.policy_name) { (tier_badge(disagreement.candidate())) }
-                                td { @if disagreement.nuclear { b.tag.alert { (say!("rollout-nuclear-tag")) } " " } span lang="en" { (format_sentence(&disagreement.because)) } }
+                                td { @if disagreement.nuclear { b.tag.alert { (say!("rollout-nuclear-tag")) } " " } @if let Some(reason) = &disagreement.reason { (reason_sentence(reason, None)) } }
                             }
                         }
                     }
@@ -184,5 +185,25 @@ mod tests {
             "{canary}"
         );
         assert!(summarize(pb::RolloutState::RolledBackHigh, Some(Vec::new())).contains("rolled back"));
+    }
+
+    #[test]
+    fn a_disagreement_names_the_suspicion_instead_of_its_score() {
+        let score = pb::reason::ScoreReached {
+            family: pb::ThreatFamily::Narcotics.into(),
+            ..Default::default()
+        };
+        let run = pb::Rollout {
+            disagreements: vec![pb::PolicyComparison {
+                reason: Some(pb::Reason {
+                    reason: Some(pb::reason::Reason::ScoreReached(score)),
+                    ..Default::default()
+                }),
+                ..Default::default()
+            }],
+            ..Default::default()
+        };
+        let page = disagreements(0, "old", &run).into_string();
+        assert!(page.contains("High risk score: possible narcotics."), "{page}");
     }
 }

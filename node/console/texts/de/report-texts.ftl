@@ -220,8 +220,8 @@ detail-report-containers-with-different-results = Container mit abweichendem Erg
 detail-report-container = Container
 detail-report-disagreements-truncated-note = Die Liste endet nach { $limit } Containern. Wählen Sie einen kürzeren Zeitraum, um die übrigen zu sehen.
 detail-report-agreement-with-the-present-process = Übereinstimmung mit dem bisherigen Verfahren
-detail-report-agreement-scope-note = Ein Container gilt als auffällig, wenn auf einer verbindlichen Spur wegen seiner automatischen Bewertung, seiner Dokumente, der Bildauswertung oder einer Auswahl der Zoll entscheiden muss. Eine spätere Freigabe ändert daran nichts. Nicht ausgewertete Bilder zählen nur mit ihrer automatischen Bewertung.
-detail-report-agreement-workload-note = Auffällig in diesem Zeitraum: { $flagged }. Davon kamen { $unqueued } nicht in die Warteschlange, weil ihre Spur nur beobachtet. Im verbindlichen Betrieb entscheidet der Zoll auch über diese.
+detail-report-agreement-scope-note = Ein Container gilt als auffällig, wenn im Wirkbetrieb wegen seiner automatischen Bewertung, seiner Dokumente, der Bildauswertung oder einer Auswahl der Zoll entscheiden muss. Eine spätere Freigabe ändert daran nichts. Bei nicht ausgewerteten Bildern zählt nur die automatische Bewertung.
+detail-report-agreement-workload-note = Auffällig in diesem Zeitraum: { $flagged }. Davon kamen { $unqueued } nicht in die Fallliste, weil ihre Spur nur beobachtet. Im Wirkbetrieb entscheidet der Zoll auch über diese.
 
 ## Analysts
 

@@ -12,3 +12,5 @@ pilot-backup-folder = Destination: the folder { $folder }. Check that it is not 
 pilot-backup-store = Destination: { $store }
 pilot-backup-store-unknown = Its destination was not recorded.
 upload-and-more = and more
+people-installer = the person who installed Portcullis
+container-without-number = No number ({ $tag })

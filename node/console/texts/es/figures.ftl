@@ -26,3 +26,5 @@ pilot-backup-folder = Destino: la carpeta { $folder }. Compruebe que no esté en
 pilot-backup-store = Destino: { $store }
 pilot-backup-store-unknown = No se registró su destino.
 upload-and-more = y más
+people-installer = la persona que instaló Portcullis
+container-without-number = Sin número ({ $tag })

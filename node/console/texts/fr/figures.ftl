@@ -26,3 +26,5 @@ pilot-backup-folder = Destination : le dossier { $folder }. Vérifiez qu’il n
 pilot-backup-store = Destination : { $store }
 pilot-backup-store-unknown = Sa destination n’a pas été enregistrée.
 upload-and-more = et d’autres
+people-installer = la personne qui a installé Portcullis
+container-without-number = Sans numéro ({ $tag })
