@@ -37,6 +37,9 @@ include!(concat!(env!("OUT_DIR"), "/calls.rs"));
 /// The metadata key under which a refusal carries its encoded [`v1::Detail`], unless that is long.
 pub const REFUSAL_DETAIL_KEY: &str = "portcullis-detail-bin";
 
+/// The argument that marks a refusal's detail as a summary. The specifics are then only in the status message.
+pub const SUMMARY_ARGUMENT: &str = "is_summary";
+
 /// The API names of all event kinds.
 pub const EVENT_KINDS: &[&str] = include!(concat!(env!("OUT_DIR"), "/event_kinds.rs"));
 

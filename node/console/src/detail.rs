@@ -49,9 +49,19 @@ fn nested_detail(argument: &pb::DetailArgument) -> Option<&pb::Detail> {
     }
 }
 
-pub(crate) fn translate_refusal(status: &Status) -> Option<String> {
+fn refusal_facts(status: &Status) -> Option<pb::Detail> {
     let encoded = status.metadata().get_bin(portcullis_proto::REFUSAL_DETAIL_KEY)?;
-    translate(&pb::Detail::decode(encoded.to_bytes().ok()?).ok()?)
+    pb::Detail::decode(encoded.to_bytes().ok()?).ok()
+}
+
+pub(crate) fn translate_refusal(status: &Status) -> Option<String> {
+    translate(&refusal_facts(status)?)
+}
+
+/// Returns whether a refusal's detail leaves the specifics to the status message.
+pub(crate) fn is_summary(status: &Status) -> bool {
+    let is_marker = |argument: &pb::DetailArgument| argument.name == portcullis_proto::SUMMARY_ARGUMENT;
+    refusal_facts(status).is_some_and(|facts| facts.arguments.iter().any(is_marker))
 }
 
 pub(crate) fn translate_finding(finding: &pb::Finding) -> Option<String> {
@@ -167,6 +177,23 @@ mod tests {
             .metadata_mut()
             .insert_bin(portcullis_proto::REFUSAL_DETAIL_KEY, value);
         assert_eq!(in_german(|| translate_refusal(&status)).unwrap(), "andere Wortfolge");
+    }
+
+    #[test]
+    fn a_summary_is_followed_by_the_quoted_message() {
+        let mut status = Status::unauthenticated("LOGIN_REFUSED: <invalid_grant>");
+        let marker = (portcullis_proto::SUMMARY_ARGUMENT, Kind::Flag(true));
+        let encoded = facts("login-provider-refused", [marker]).encode_to_vec();
+        let value = tonic::metadata::MetadataValue::from_bytes(&encoded);
+        status
+            .metadata_mut()
+            .insert_bin(portcullis_proto::REFUSAL_DETAIL_KEY, value);
+        let german = in_german(|| crate::frame::status_message(&status)).into_string();
+        assert!(german.starts_with("Die Anmeldung"), "{german}");
+        assert!(
+            german.ends_with(r#"<code lang="en">&lt;invalid_grant&gt;</code>"#),
+            "{german}"
+        );
     }
 
     #[test]

@@ -520,6 +520,11 @@ fn logo(width: u32) -> Markup {
     }
 }
 
+/// Renders the output of another program, such as a parser, which cannot be translated.
+pub(crate) fn quoted(text: &str) -> Markup {
+    html! { code lang="en" { (text) } }
+}
+
 /// Renders an API error as a user-facing message.
 pub(crate) fn status_message(status: &Status) -> Markup {
     // Messages have the form "REASON (field): detail". Users need only the detail.
@@ -529,10 +534,11 @@ pub(crate) fn status_message(status: &Status) -> Markup {
         .filter(|(reason, _)| reason.starts_with(|first: char| first.is_ascii_uppercase()));
     let reason = parts.and_then(|(reason, _)| reason.split(' ').next());
     let translated = reason.and_then(|reason| translate_code("refusal", reason, ""));
+    let message = parts.map_or(text, |(_, rest)| rest);
     if let Some(detail) = crate::detail::translate_refusal(status) {
-        return html! { (format_sentence(&detail)) };
+        return html! { (format_sentence(&detail)) @if crate::detail::is_summary(status) { " " (quoted(message)) } };
     }
-    let detail = format_sentence(parts.map_or(text, |(_, rest)| rest));
+    let detail = format_sentence(message);
     html! {
         @match translated { Some(translated) => { (translated) " " span.m.s lang="en" { (detail) } } None => (detail) }
     }

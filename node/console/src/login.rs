@@ -13,8 +13,8 @@ use tonic::{Code, Status};
 
 use crate::api_client::{ApiClient, is_retryable, new_secret};
 use crate::browser::{cookie, is_encrypted, node_origin, session_cookie_headers, set_cookie_header};
-use crate::frame::{bare_page, language_switcher, load_error_page, status_message};
-use crate::language::say;
+use crate::frame::{bare_page, language_switcher, load_error_page, quoted, status_message};
+use crate::language::{phrase, say};
 
 /// Holds the state of a login in progress at the identity provider.
 const PENDING_LOGIN_COOKIE: &str = "portcullis-login";
@@ -121,7 +121,7 @@ pub(crate) async fn redeem_link(
 pub(crate) async fn redirect_to_provider(api: ApiClient, extensions: Extensions, headers: HeaderMap) -> Response {
     let encrypted = is_encrypted(&extensions);
     let Some(origin) = node_origin(&headers, encrypted) else {
-        return load_error_page(&Status::invalid_argument("the request has no valid Host header"));
+        return load_error_page(&Status::invalid_argument(say!("problem-bad-address")));
     };
     let login_flow = Some(Way::RedirectUri(format!("{origin}/login/done")));
     match api.login().begin_login(pb::BeginLoginRequest { way: login_flow }).await {
@@ -147,7 +147,7 @@ pub(crate) async fn provider_callback(
     let params = LoginParams::parse(query);
     if !params.error.is_empty() {
         let message: String = params.error.chars().take(200).collect();
-        return form_with_error(&api, "", html! { (say!("provider-says", what = message)) }).await;
+        return form_with_error(&api, "", phrase!("provider-says", what = quoted(&message))).await;
     }
     let login = pb::ProviderLogin {
         pending: cookie(&headers, PENDING_LOGIN_COOKIE).unwrap_or_default().to_owned(),

@@ -25,9 +25,9 @@ DATA_SOURCES = ["actors/simulator", "actors/reports/src/simulation", "node/src/d
 # Names and symbols that are the same in every language.
 UNIVERSAL = {"portcullis", "min", "kev", "mev", "khz", "mhz", "ppm", "ppb", "kib", "mib", "gib", "cps", "enter", "esc", "gmbh", "nordic", "star"}
 # These pages show sentences that the API has only in English. docs/reference/languages.md lists them.
-PAGES_WITH_ENGLISH = re.compile(r"/login/done|/policies/[0-9a-f]{64}|/reports/compliance")
+PAGES_WITH_ENGLISH = re.compile(r"/policies/[0-9a-f]{64}|/reports/compliance")
 # On these, only the passages that are marked as English are exempt: invalid arguments, and a candidate policy's reasons.
-PAGES_WITH_MARKED_ENGLISH = re.compile(r"/enrol|/search/trader|/image/pane|/rollout|/policies$")
+PAGES_WITH_MARKED_ENGLISH = re.compile(r"/search/trader|/image/pane|/rollout|/policies$")
 # Pages of one kind differ in their findings and states.
 PAGES_PER_KIND = 3
 CASES = 25
@@ -36,6 +36,8 @@ REFUSED_FORMS = [
     ("/policies/training", {"hold_rate": "99", "request": "r1", "name": "Ana"}),
     ("/policies/training", {"hold_rate": "many", "request": "r2", "name": "Ana"}),
 ]
+# A wrong password, and an incomplete link.
+REFUSED_LOGINS = [("/login/password", {"name": "Ana", "password": "wrong", "code": "123456"}), ("/login", {"link": "cut"})]
 
 
 def read_all(folder: Path) -> str:
@@ -123,6 +125,10 @@ def open_every_page(base: str) -> dict[str, str]:
         status, html = fetch(base, path, form)
         assert status >= 400 and 'class="problem"' in html, (path, status, html)
         pages[f"{path}, refusal {number}"] = html
+    for path, form in REFUSED_LOGINS:
+        status, html = fetch(base, path, form)
+        assert status >= 400 and 'role="alert"' in html, (path, status, html)
+        pages[f"{path}, refusal"] = html
     return pages
 
 

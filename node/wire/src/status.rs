@@ -170,15 +170,31 @@ pub fn refused(refusal: &Refusal) -> Status {
             Code::ResourceExhausted
         }
     };
-    let mut status = Status::with_error_details(code, message(reason.as_str(), field, detail), details);
-    let encoded = refusal.facts.as_ref().map(|facts| encode_detail(facts).encode_to_vec());
-    if let Some(encoded) = encoded.filter(|encoded| encoded.len() <= ARGUMENTS_BYTES_MAX) {
+    let status = Status::with_error_details(code, message(reason.as_str(), field, detail), details);
+    match &refusal.facts {
+        Some(facts) => with_facts(status, facts),
+        None => status,
+    }
+}
+
+/// Attaches the translatable form of a status's message, unless it is too long for a header.
+pub fn with_facts(mut status: Status, facts: &Detail) -> Status {
+    let encoded = encode_detail(facts).encode_to_vec();
+    if encoded.len() <= ARGUMENTS_BYTES_MAX {
         let value = MetadataValue::from_bytes(&encoded);
         status
             .metadata_mut()
             .insert_bin(portcullis_proto::REFUSAL_DETAIL_KEY, value);
     }
     status
+}
+
+/// Attaches a translatable summary to a status whose message quotes another program, such as a parser.
+pub fn with_summary(status: Status, summary: Detail) -> Status {
+    with_facts(
+        status,
+        &summary.with(portcullis_proto::SUMMARY_ARGUMENT, Value::Flag(true)),
+    )
 }
 
 /// Returns the id and the top-level arguments. An argument that does not fit is omitted, because a part would mislead.
@@ -214,6 +230,11 @@ pub fn invalid(invalid: &InvalidField) -> Status {
     Status::with_error_details(Code::InvalidArgument, message(reason, field, detail), details)
 }
 
+/// Like [`invalid`], with a message from the catalogue.
+pub fn invalid_typed(field: &str, facts: &Detail) -> Status {
+    with_facts(invalid(&InvalidField::new(field, facts.to_string())), facts)
+}
+
 /// Returns the status for an invalid resume or page token.
 pub fn invalid_token(field: &str, error: TokenError) -> Status {
     let detail = error.to_string();
@@ -240,6 +261,11 @@ pub fn invalid_query(token_field: &str, query_error: &InvalidQuery) -> Status {
 pub fn denied(code: Code, reason: &str, detail: &str) -> Status {
     let details = details(reason, &[(WRITE_KEY, REFUSED)]);
     Status::with_error_details(code, message(reason, "", truncate(detail)), details)
+}
+
+/// Like [`denied`], with a message from the catalogue.
+pub fn denied_typed(code: Code, reason: &str, facts: &Detail) -> Status {
+    with_facts(denied(code, reason, &facts.to_string()), facts)
 }
 
 /// Returns the status for a write that was rejected outside the ledger and is guaranteed to have no effect.

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use portcullis_domain::access::{Name, Role};
 use portcullis_domain::command::{CommandBody, ExternalBody, ExternalCommand};
+use portcullis_domain::detail;
 use portcullis_domain::id::{Digest, Principal, RequestId, SourceId};
 use portcullis_domain::session::Login;
 use portcullis_domain::version::Rule;
@@ -123,7 +124,8 @@ impl LoginService for GrpcServices {
         let (login, name) = match request.login {
             None => return Err(invalid(InvalidField::missing("link"))),
             Some(Credential::Link(secret)) => {
-                let link = digest_of_secret("link", &secret).map_err(invalid)?;
+                let link = digest_of_secret("link", &secret)
+                    .map_err(|error| status::with_facts(invalid(error), &detail!("login-link-incomplete")))?;
                 let name = consensus.with_ledger(|ledger| ledger.sessions().link(&link).map(|link| link.name.clone()));
                 (Login::Link(link), name)
             }
@@ -164,13 +166,8 @@ impl LoginService for GrpcServices {
             .inspect_err(record_failure)?;
         // The leader has committed the session, but this node may not have applied it yet.
         self.core.read_ledger(pb::Consistency::Quorum.into(), &rpc).await?;
-        let session_ended_error = || {
-            status::denied(
-                Code::Unauthenticated,
-                "SESSION_ENDED",
-                "the session has ended; log in again",
-            )
-        };
+        let session_ended_error =
+            || status::denied_typed(Code::Unauthenticated, "SESSION_ENDED", &detail!("login-session-ended"));
         self.sessions.login_response(&session).ok_or_else(session_ended_error)
     }
 
@@ -257,11 +254,8 @@ pub(super) struct Sessions {
 
 impl Sessions {
     fn provider(&self) -> Result<&Provider, Status> {
-        let no_provider = || {
-            let detail = "this port has no identity provider (login.issuer); log in with a link created by `portcullis access \
-             link`";
-            status::denied(Code::FailedPrecondition, "NO_PROVIDER", detail)
-        };
+        let no_provider =
+            || status::denied_typed(Code::FailedPrecondition, "NO_PROVIDER", &detail!("login-no-provider"));
         self.logins.provider().ok_or_else(no_provider)
     }
 
@@ -320,8 +314,12 @@ fn login_error_status(error: LoginError) -> Status {
     match error {
         LoginError::Provider(reason) => {
             tracing::warn!(why = reason, "login through the identity provider is unavailable");
-            status::unavailable("PROVIDER_UNAVAILABLE", &reason, READ_RETRY_DELAY)
+            let unavailable = status::unavailable("PROVIDER_UNAVAILABLE", &reason, READ_RETRY_DELAY);
+            status::with_summary(unavailable, detail!("login-provider-unavailable"))
         }
-        LoginError::Login(reason) => status::denied(Code::Unauthenticated, "LOGIN_REFUSED", &reason),
+        LoginError::Login(reason) => {
+            let denied = status::denied(Code::Unauthenticated, "LOGIN_REFUSED", &reason);
+            status::with_summary(denied, detail!("login-provider-refused"))
+        }
     }
 }

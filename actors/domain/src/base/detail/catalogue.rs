@@ -23,7 +23,7 @@ macro_rules! embedded {
 
 static ENGLISH: LazyLock<Catalogue> = embedded!("en":
     "bills", "checks", "commission", "control", "detectors", "devices", "documents", "goods", "indicators", "lists", "mail", "manifests", "matches",
-    "node", "passes", "releases", "tables", "vehicles", "visits"
+    "node", "passes", "problems", "releases", "tables", "vehicles", "visits"
 );
 pub(super) static LEGACY: LazyLock<Catalogue> =
     embedded!("legacy": "control", "detectors", "documents", "matches", "node", "visits");

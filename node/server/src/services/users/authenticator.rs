@@ -5,13 +5,14 @@ use std::time::Duration;
 
 use portcullis_domain::access::Name;
 use portcullis_domain::command::{CommandBody, ExternalBody, ExternalCommand, NewSession, UserCommand};
+use portcullis_domain::detail;
 use portcullis_domain::id::{Digest, InvalidId, Principal, RequestId, SourceId};
 use portcullis_domain::outcome::RefusalReason;
 use portcullis_domain::user::{CredentialState, UserChange};
 use portcullis_proto::v1 as pb;
 use portcullis_wire::login::digest_of_secret;
+use portcullis_wire::status;
 use portcullis_wire::user::parse_user_name;
-use portcullis_wire::{InvalidField, status};
 use tokio::time::{Instant, sleep_until};
 use tonic::{Code, Status};
 
@@ -38,9 +39,7 @@ pub(in crate::services) struct Authenticator {
 
 /// Returns the same error for every cause of a failed login.
 fn login_refused() -> Status {
-    let detail = "the name, password or code is wrong. Each code works once, so wait for the next one; after several wrong codes, \
-               use your password with a recovery code";
-    status::denied(Code::Unauthenticated, "LOGIN_REFUSED", detail)
+    status::denied_typed(Code::Unauthenticated, "LOGIN_REFUSED", &detail!("login-refused"))
 }
 
 impl Authenticator {
@@ -96,10 +95,7 @@ impl Authenticator {
         let session = digest_of_secret("secret", &request.secret).map_err(invalid)?;
         let factors = [&request.password, &request.code, &request.recovery_code];
         if factors.iter().filter(|factor| !factor.is_empty()).count() < 2 {
-            return Err(invalid(InvalidField::new(
-                "code",
-                "two of password, code and recovery code are needed",
-            )));
+            return Err(status::invalid_typed("code", &detail!("login-needs-two-factors")));
         }
         self.require_encryption_and_catch_up(peer, rpc).await?;
         if let Some(name) = self.session_owner(session) {
@@ -169,11 +165,8 @@ impl Authenticator {
             .filter(|_| recovery_code.is_none())
             .map(|address| address.ip().to_canonical());
         if let Err(wait) = self.throttle.admit(address, &throttle_key, Instant::now()) {
-            let detail = format!(
-                "too many failed logins; try again in {} s, or use a recovery code",
-                wait.as_secs() + 1
-            );
-            return Err(status::denied(Code::Unauthenticated, "LOGIN_THROTTLED", &detail));
+            let detail = detail!("login-throttled", seconds = wait.as_secs() + 1);
+            return Err(status::denied_typed(Code::Unauthenticated, "LOGIN_THROTTLED", &detail));
         }
 
         let password_ok =
@@ -207,10 +200,10 @@ impl Authenticator {
     /// Refuses an unencrypted connection, and brings this node's ledger up to date.
     async fn require_encryption_and_catch_up(&self, peer: &Peer, rpc: &RpcContext) -> Result<(), Status> {
         if !peer.is_secure() {
-            return Err(status::denied(
+            return Err(status::denied_typed(
                 Code::Unauthenticated,
                 "NOT_ENCRYPTED",
-                "credentials must not be sent unencrypted; use https://",
+                &detail!("login-not-encrypted"),
             ));
         }
         self.catch_up(rpc).await
@@ -235,12 +228,7 @@ impl Authenticator {
     }
 
     fn find_invitation(&self, secret: &str, peer: &Peer) -> Result<(Name, Digest), Status> {
-        let incomplete = |_| {
-            invalid(InvalidField::new(
-                "invitation",
-                "the link is incomplete; copy all of it",
-            ))
-        };
+        let incomplete = |_| status::invalid_typed("invitation", &detail!("login-link-incomplete"));
         let invitation = digest_of_secret("invitation", secret).map_err(incomplete)?;
         let now = self.core.port_time.now();
         match self

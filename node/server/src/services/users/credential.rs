@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use portcullis_domain::detail;
 use portcullis_domain::id::Digest;
 use portcullis_domain::user::RECOVERY_CODE_COUNT;
 use portcullis_proto::v1 as pb;
@@ -76,9 +77,9 @@ impl CredentialUpdate {
         if is_enrolment || !new.totp_key.is_empty() || !new.code.is_empty() {
             let key: [u8; totp::KEY_BYTES] = totp::parse_base32(&new.totp_key)
                 .ok_or_else(|| invalid("totp_key", "expected 32 characters of base32"))?;
-            let detail = "the code does not match the new key; enter the app's current code, and compare the clocks of phone and server";
+            let detail = detail!("login-new-code-wrong");
             let step = totp::verify(&key, &new.code, current_step)
-                .ok_or_else(|| status::denied(Code::InvalidArgument, "CODE_REFUSED", detail))?;
+                .ok_or_else(|| status::denied_typed(Code::InvalidArgument, "CODE_REFUSED", &detail))?;
             totp_key = Some((key, step));
         }
         let codes = new.recovery_codes.iter();

@@ -8,6 +8,7 @@ use std::time::Duration;
 use argon2::{Algorithm, Argon2, Params, Version};
 use aws_lc_rs::constant_time::verify_slices_are_equal;
 use portcullis_consensus::Blocking;
+use portcullis_domain::detail;
 use portcullis_personal::to_nfc;
 use portcullis_wire::status;
 use serde::{Deserialize, Serialize};
@@ -59,13 +60,13 @@ const EFFECTIVE_LENGTH_MIN: usize = CHARACTERS_MIN - 1;
 pub(super) fn check_strength(password: &str, user: &str) -> Result<(), Status> {
     let lower = to_nfc(password).to_lowercase();
     let detail = if !(CHARACTERS_MIN..=CHARACTERS_MAX).contains(&lower.chars().count()) {
-        format!("a password needs {CHARACTERS_MIN} to {CHARACTERS_MAX} characters")
+        detail!("password-length", min = CHARACTERS_MIN, max = CHARACTERS_MAX)
     } else if is_guessable(&lower, &user.to_lowercase()) {
-        "this password is easy to guess; choose another, such as three unrelated words".to_owned()
+        detail!("password-guessable")
     } else {
         return Ok(());
     };
-    Err(status::denied(Code::InvalidArgument, "WEAK_PASSWORD", &detail))
+    Err(status::denied_typed(Code::InvalidArgument, "WEAK_PASSWORD", &detail))
 }
 
 /// Expects both arguments in lower case.

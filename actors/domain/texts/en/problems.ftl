@@ -1,0 +1,12 @@
+login-link-incomplete = the link is incomplete; copy all of it
+login-needs-two-factors = two of password, code and recovery code are needed
+login-new-code-wrong = the code does not match the new key; enter the app's current code, and compare the clocks of phone and server
+login-no-provider = this port has no identity provider (login.issuer); log in with a link created by `portcullis access link`
+login-not-encrypted = credentials must not be sent unencrypted; use https://
+login-provider-refused = the login through the identity provider was refused; try again, or show this message to your administrator
+login-provider-unavailable = the identity provider is unavailable; try again later, or show this message to your administrator
+login-refused = the name, password or code is wrong. Each code works once, so wait for the next one; after several wrong codes, use your password with a recovery code
+login-session-ended = the session has ended; log in again
+login-throttled = too many failed logins; try again in { $seconds } s, or use a recovery code
+password-guessable = this password is easy to guess; choose another, such as three unrelated words
+password-length = a password needs { $min } to { $max } characters

@@ -1,0 +1,12 @@
+detail-login-link-incomplete = der Link ist unvollständig; kopieren Sie ihn ganz
+detail-login-needs-two-factors = zwei der Angaben Passwort, Code und Wiederherstellungscode sind nötig
+detail-login-new-code-wrong = der Code passt nicht zum neuen Schlüssel; geben Sie den aktuellen Code der App ein, und vergleichen Sie die Uhrzeit von Telefon und Server
+detail-login-no-provider = dieser Hafen hat keinen Anmeldedienst (login.issuer); melden Sie sich mit einem Link von `portcullis access link` an
+detail-login-not-encrypted = Zugangsdaten dürfen nicht unverschlüsselt gesendet werden; verwenden Sie eine Adresse mit https:// am Anfang
+detail-login-provider-refused = die Anmeldung über den Anmeldedienst wurde abgelehnt; versuchen Sie es erneut, oder zeigen Sie der Verwaltung diese Meldung
+detail-login-provider-unavailable = der Anmeldedienst ist nicht verfügbar; versuchen Sie es später erneut, oder zeigen Sie der Verwaltung diese Meldung
+detail-login-refused = Name, Passwort oder Code stimmt nicht. Jeder Code gilt nur einmal, warten Sie also auf den nächsten; verwenden Sie nach mehreren falschen Codes Ihr Passwort mit einem Wiederherstellungscode
+detail-login-session-ended = die Sitzung ist beendet; melden Sie sich neu an
+detail-login-throttled = zu viele Fehlversuche; versuchen Sie es in { $seconds } s erneut, oder verwenden Sie einen Wiederherstellungscode
+detail-password-guessable = dieses Passwort ist leicht zu erraten; wählen Sie ein anderes, etwa drei Wörter ohne Zusammenhang
+detail-password-length = ein Passwort braucht { $min } bis { $max } Zeichen

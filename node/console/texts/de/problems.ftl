@@ -1,0 +1,1 @@
+problem-bad-address = Diese Adresse ist unvollständig oder falsch. Gehen Sie zurück und folgen Sie dem Link erneut.

@@ -1,0 +1,2 @@
+# Model-translated.
+problem-bad-address = Esta dirección está incompleta o es incorrecta. Vuelva atrás y siga de nuevo el enlace.
