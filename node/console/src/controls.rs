@@ -11,7 +11,7 @@ use tonic::{Code, Status};
 use crate::api_client::is_outcome_unknown;
 use crate::form::Fields;
 use crate::formatting::container_number;
-use crate::frame::{Frame, View, request_id_field, status_message};
+use crate::frame::{Frame, View, quoted, request_id_field, status_message};
 use crate::input_format;
 use crate::language::say;
 
@@ -30,6 +30,8 @@ pub(crate) const MAX_REASON_BYTES: usize = 512;
 pub(crate) enum FormError {
     /// A field failed validation in the console.
     Input(String),
+    /// A file cannot be read. `cause` is the parser's message.
+    Unreadable { advice: String, cause: String },
     /// The node returned an error.
     Node(Status),
 }
@@ -46,6 +48,7 @@ impl FormError {
             div.problem role="alert" {
                 @match self {
                     Self::Input(message) => (message),
+                    Self::Unreadable { advice, cause } => { (advice) " " (quoted(cause)) }
                     Self::Node(status) if is_outcome_unknown(status) => (say!("input-not-confirmed")),
                     Self::Node(status) => (status_message(status)),
                 }
@@ -55,7 +58,7 @@ impl FormError {
 
     pub(crate) fn http_status(&self) -> StatusCode {
         match self {
-            Self::Input(_) => StatusCode::UNPROCESSABLE_ENTITY,
+            Self::Input(_) | Self::Unreadable { .. } => StatusCode::UNPROCESSABLE_ENTITY,
             Self::Node(status) => match status.code() {
                 Code::InvalidArgument => StatusCode::UNPROCESSABLE_ENTITY,
                 Code::PermissionDenied | Code::Unauthenticated => StatusCode::FORBIDDEN,

@@ -38,6 +38,12 @@ REFUSED_FORMS = [
 ]
 # A wrong password, and an incomplete link.
 REFUSED_LOGINS = [("/login/password", {"name": "Ana", "password": "wrong", "code": "123456"}), ("/login", {"link": "cut"})]
+# A path, its fields, and the content of a file that the node cannot use.
+REFUSED_UPLOADS = [
+    ("/uploads/list", {"terminal": "t1"}, "<Declaration><"),
+    ("/uploads/gate-outs", {}, "12345"),
+    ("/uploads/watchlist", {"name": "w1"}, "<sdnList><"),
+]
 
 
 def read_all(folder: Path) -> str:
@@ -90,10 +96,16 @@ class Page(HTMLParser):
             self.texts.append(data)
 
 
-def fetch(base: str, path: str, form: dict[str, str] | None = None) -> tuple[int, str]:
+def fetch(base: str, path: str, form: dict[str, str] | None = None, file: str = "") -> tuple[int, str]:
     """Returns the status, and the body if it is HTML."""
     data = urllib.parse.urlencode(form).encode() if form else None
-    request = urllib.request.Request(base + path, data, {"Accept-Language": TAG, "Sec-Fetch-Site": "same-origin"})
+    headers = {"Accept-Language": TAG, "Sec-Fetch-Site": "same-origin"}
+    if file:
+        parts = [(f'name="{name}"', value) for name, value in (form or {}).items()] + [('name="file"; filename="f1"', file)]
+        body = "".join(f"--boundary\r\nContent-Disposition: form-data; {names}\r\n\r\n{value}\r\n" for names, value in parts)
+        data = f"{body}--boundary--\r\n".encode()
+        headers["Content-Type"] = "multipart/form-data; boundary=boundary"
+    request = urllib.request.Request(base + path, data, headers)
     try:
         response = urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=60)
     except urllib.error.HTTPError as error:
@@ -128,6 +140,10 @@ def open_every_page(base: str) -> dict[str, str]:
     for path, form in REFUSED_LOGINS:
         status, html = fetch(base, path, form)
         assert status >= 400 and 'role="alert"' in html, (path, status, html)
+        pages[f"{path}, refusal"] = html
+    for path, form, file in REFUSED_UPLOADS:
+        status, html = fetch(base, path, {"request": "r3", "officer": "Ana", **form}, file)
+        assert status == 422 and 'class="problem"' in html, (path, status, html)
         pages[f"{path}, refusal"] = html
     return pages
 

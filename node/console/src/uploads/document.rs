@@ -99,8 +99,8 @@ async fn load_preview(
 fn preview_page(frame: &Frame, mut draft: FormDraft, preview: &pb::PreviewDocumentResponse) -> Response {
     let is_readable = preview.refusal.is_empty();
     if !is_readable {
-        let (advice, reason) = (say!("columns-refused"), format_sentence(&preview.refusal));
-        draft.error = Some(FormError::Input(format!("{advice} {reason}")));
+        let (advice, cause) = (say!("columns-refused"), format_sentence(&preview.refusal));
+        draft.error = Some(FormError::Unreadable { advice, cause });
     }
     let fields = html! {
         div.stacked #preview-status data-preview {
@@ -268,7 +268,8 @@ async fn apply(
     }
     Ok(html! {
         @for refusal in applied.messages.iter().filter_map(|message| message.refusal.as_ref()) {
-            p.problem lang="en" { (format_sentence(&refusal.detail)) }
+            @let translated = refusal.facts.as_ref().and_then(crate::detail::translate);
+            p.problem lang=[translated.is_none().then_some("en")] { (format_sentence(translated.as_ref().unwrap_or(&refusal.detail))) }
         }
         (remembered)
         (results::findings(&applied.findings))

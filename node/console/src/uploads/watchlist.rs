@@ -9,7 +9,7 @@ use portcullis_proto::v1::watchlist_service_client::WatchlistServiceClient;
 use super::upload_form::UploadForm;
 use crate::api_client::ApiClient;
 use crate::controls::{FormDraft, FormError, forbidden, form_page};
-use crate::frame::{Frame, View};
+use crate::frame::{Frame, View, format_sentence, quoted};
 use crate::language::say;
 
 pub(super) const IMPORT_METHOD: &str = "WatchlistService/ImportWatchlist";
@@ -84,6 +84,16 @@ async fn submit(api: ApiClient, frame: &Frame, submitted: &UploadForm) -> Result
             (say!("upload-watchlist-done", name = draft.get("name"), count = imported.entries))
             @if let Some(before) = imported.previous_entries { " " (say!("upload-watchlist-before", count = before)) }
         }
-        @for warning in &imported.warnings { p.caution.gap lang="en" { (warning) } }
+        @for (index, warning) in imported.warnings.iter().enumerate() {
+            p.caution.gap {
+                @match imported.warning_facts.get(index).filter(|facts| !facts.id.is_empty()) {
+                    Some(facts) => {
+                        @let translated = crate::detail::translate(facts);
+                        span lang=[translated.is_none().then_some("en")] { (format_sentence(translated.as_ref().unwrap_or(warning))) }
+                    }
+                    None => { (say!("problem-import-warning")) " " (quoted(warning)) }
+                }
+            }
+        }
     })
 }

@@ -1,1 +1,2 @@
 problem-bad-address = This address is incomplete or wrong. Go back and follow the link again.
+problem-import-warning = The list was imported with this warning. Check it, and import again if you correct anything.

@@ -1,2 +1,3 @@
 # Model-translated.
 problem-bad-address = Esta dirección está incompleta o es incorrecta. Vuelva atrás y siga de nuevo el enlace.
+problem-import-warning = La lista se importó con esta advertencia. Revísela y vuelva a importar la lista si corrige algo.

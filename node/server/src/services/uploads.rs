@@ -6,6 +6,7 @@ use portcullis_actors::block_in_place;
 use portcullis_documents::number_list::{self, Doubt, NumberRow};
 use portcullis_documents::table::Locale;
 use portcullis_domain::command::{ExternalBody, ExternalCommand, TargetingCommand};
+use portcullis_domain::detail;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_edifact::Format;
 use portcullis_proto::v1 as pb;
@@ -62,8 +63,7 @@ impl UploadService for GrpcServices {
         let rpc = RpcContext::from_request(&self.core, &request);
         let mut request = request.into_inner();
         let context = rpc.resolve_context(&mut request.context)?;
-        let listed = block_in_place(|| read_list(&request.content, self.core.list_locale()))
-            .map_err(|detail| invalid(InvalidField::new("content", detail)))?;
+        let listed = block_in_place(|| read_list(&request.content, self.core.list_locale()))?;
         let confirmed = request.include_doubtful;
         let is_included = |row: &NumberRow| confirmed || !matches!(row.doubt, Some(Doubt::Hidden | Doubt::OtherColumn));
         let included = listed.iter().filter(|row| is_included(row));
@@ -103,8 +103,7 @@ impl UploadService for GrpcServices {
         request: Request<pb::PreviewGateOutsRequest>,
     ) -> Result<Response<pb::PreviewGateOutsResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
-        let listed = block_in_place(|| read_list(&request.get_ref().content, self.core.list_locale()))
-            .map_err(|detail| invalid(InvalidField::new("content", detail)))?;
+        let listed = block_in_place(|| read_list(&request.get_ref().content, self.core.list_locale()))?;
         let view = self.core.read_ledger(pb::Consistency::Quorum.into(), &rpc).await?.view;
         let reader = self.core.reader(&rpc.caller);
         let preview = |number: EquipmentId| {
@@ -165,17 +164,31 @@ impl UploadService for GrpcServices {
     }
 }
 
-fn read_list(content: &[u8], locale: Locale) -> Result<Vec<NumberRow>, String> {
-    if content.len() > LIST_BYTES_MAX {
-        return Err(format!("the list has more than {} MiB; split it", LIST_BYTES_MAX >> 20));
-    } else if Format::detect(content, &[]) == Format::Edifact {
-        return Err("this is an EDIFACT interchange, which may also report arrivals; send it as a document".to_owned());
+/// Returns the status for a document or scan that cannot be read, with advice for the field at fault.
+pub(super) fn unusable_upload(error: InvalidField) -> Status {
+    let refusal = status::invalid(&error);
+    match error.field.as_str() {
+        "content" => status::with_summary(refusal, detail!("upload-document-unusable")),
+        "column_mapping" => status::with_summary(refusal, detail!("upload-mapping-unusable")),
+        "files" => status::with_summary(refusal, detail!("upload-scan-unusable")),
+        "captured_at_ms" => status::with_facts(refusal, &detail!("upload-scan-time-missing")),
+        _ => refusal,
     }
-    let rows = number_list::read_in(content, LIST_ROWS_MAX, locale).map_err(|error| error.to_string())?;
+}
+
+fn read_list(content: &[u8], locale: Locale) -> Result<Vec<NumberRow>, Status> {
+    let refuse = |facts| Err(status::invalid_typed("content", &facts));
+    if content.len() > LIST_BYTES_MAX {
+        return refuse(detail!("upload-list-too-large", mib = LIST_BYTES_MAX >> 20));
+    } else if Format::detect(content, &[]) == Format::Edifact {
+        return refuse(detail!("upload-list-is-edifact"));
+    }
+    let rows = number_list::read_in(content, LIST_ROWS_MAX, locale)
+        .map_err(|error| unusable_upload(InvalidField::new("content", error.to_string())))?;
     if rows.len() > LIST_ROWS_MAX {
-        Err(format!("the list has more than {LIST_ROWS_MAX} rows; split it"))
+        refuse(detail!("upload-list-too-long", rows = LIST_ROWS_MAX))
     } else if rows.iter().all(|row| row.number.is_none()) {
-        Err("the list has no container number such as MSKU1234565".to_owned())
+        refuse(detail!("upload-list-without-numbers"))
     } else {
         Ok(rows)
     }

@@ -18,6 +18,7 @@ use tonic::Status;
 use super::columns::choose_columns;
 use super::{DocumentIntake, port_context, read};
 use crate::services::targeting::invalid;
+use crate::services::uploads::unusable_upload;
 use crate::services::{Core, RpcContext, at_capacity};
 
 const MAX_PREVIEW_CONTAINERS: usize = 500;
@@ -64,7 +65,7 @@ impl DocumentIntake {
         }
         let document = match block_in_place(|| read::read(&submission, &port)) {
             Ok(document) => document,
-            Err(error) if response.columns.is_empty() => return Err(invalid(error)),
+            Err(error) if response.columns.is_empty() => return Err(unusable_upload(error)),
             Err(error) => {
                 response.refusal = error.reason;
                 return Ok(response);

@@ -16,7 +16,7 @@ use tonic::Status;
 
 use super::Scans;
 use super::intake::{QUORUM, Submitter};
-use crate::services::targeting::invalid;
+use crate::services::uploads::unusable_upload;
 use crate::services::{RpcContext, refusal_status};
 
 impl Scans {
@@ -38,7 +38,7 @@ impl Scans {
         }
         let record = {
             let _slot = self.decode_slots.acquire().await;
-            block_in_place(|| build_record(&request, &self.core.config.time_zone)).map_err(invalid)?
+            block_in_place(|| build_record(&request, &self.core.config.time_zone)).map_err(unusable_upload)?
         };
         let captured_at_ms = record.captured_at_ms;
         let request = pb::SubmitScanRequest {

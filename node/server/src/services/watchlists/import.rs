@@ -3,6 +3,7 @@
 use portcullis_actors::block_in_place;
 use portcullis_domain::command::{ExternalBody, TargetingCommand};
 use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::id::NodeId;
 use portcullis_domain::outcome::RefusalReason;
 use portcullis_domain::targeting::ListVersion;
@@ -13,6 +14,7 @@ use portcullis_watchlist::{
     memory_to_index, read_lists, suspicious_shrinkage,
 };
 use portcullis_wire::context::decode_context;
+use portcullis_wire::detail::encode_detail;
 use portcullis_wire::status;
 use portcullis_wire::write::encode_applied;
 use prost::Message as _;
@@ -43,9 +45,9 @@ pub(super) async fn import(
         None => None,
         Some(Ok(threshold @ THRESHOLD_MIN..=100)) => Some(threshold),
         Some(_) => {
-            return Err(invalid(
+            return Err(status::invalid_typed(
                 "threshold",
-                format!("give a score from {THRESHOLD_MIN} to 100"),
+                &detail!("watch-list-threshold-range", min = THRESHOLD_MIN),
             ));
         }
     };
@@ -62,15 +64,19 @@ pub(super) async fn import(
     });
     let parsed = parsed.await;
     let (version, parsed_lists, mut files) = parsed.ok_or_else(|| status::internal("reading the files failed"))?;
-    let parsed_lists = parsed_lists
-        .map_err(to_memory_error)?
-        .map_err(|error| invalid("files", error.to_string()))?;
+    let parsed_lists = parsed_lists.map_err(to_memory_error)?.map_err(|error| {
+        status::with_summary(invalid("files", error.to_string()), detail!("upload-document-unusable"))
+    })?;
     let mut warnings = Vec::new();
     for (file, list) in &parsed_lists {
         if let Some(warning) = list.truncation_warning().filter(|_| !request.allow_shrink) {
             return Err(shrinkage_error(&format!("{file}: {warning}")));
         }
-        warnings.extend(list.warnings.iter().map(|warning| format!("{file}: {warning}")));
+        warnings.extend(
+            list.warnings
+                .iter()
+                .map(|warning| Detail::verbatim(format!("{file}: {warning}"))),
+        );
     }
     let new_lists: Vec<Watchlist> = parsed_lists.into_iter().map(|(_, list)| list).collect();
     let entries: usize = new_lists.iter().map(|list| list.entries.len()).sum();
@@ -110,14 +116,10 @@ pub(super) async fn import(
         return Err(refusal_status(RefusalReason::VersionNotActive, "threshold", detail));
     }
     if supports_thresholds && requested_threshold.or(previous_threshold).is_none() {
-        warnings.push(format!(
-            "the previous threshold cannot be read, so {threshold} applies; for another, import again with --threshold"
-        ));
+        warnings.push(detail!("watch-list-threshold-lost", threshold));
     }
     if threshold > MAX_SCORE_IN_TEXT {
-        warnings.push(format!(
-            "at threshold {threshold}, a name inside a sentence or a goods description is not a hit; it scores {MAX_SCORE_IN_TEXT} at most"
-        ));
+        warnings.push(detail!("watch-list-threshold-high", threshold, max = MAX_SCORE_IN_TEXT));
     }
     files.threshold = threshold.into();
     if same_version.is_none() || previous_threshold.is_some_and(|previous_threshold| previous_threshold != threshold) {
@@ -134,9 +136,9 @@ pub(super) async fn import(
                 if !view.ledger.is_standby(node) {
                     return Err(insufficient_memory_error(node, shortage));
                 }
-                warnings.push(format!(
+                warnings.push(Detail::verbatim(format!(
                     "the list does not fit on the standby {node}: {shortage}; raise its memory limit"
-                ));
+                )));
             }
         }
     }
@@ -165,7 +167,8 @@ pub(super) async fn import(
         entries: saturating_u32(entries),
         previous_entries: current.as_ref().map(|old| old.entries),
         renewed: same_version.is_some(),
-        warnings,
+        warnings: warnings.iter().map(Detail::to_string).collect(),
+        warning_facts: warnings.iter().map(encode_detail).collect(),
         threshold: threshold.into(),
     })
 }
@@ -211,8 +214,6 @@ fn insufficient_memory_error(node: NodeId, shortage: InsufficientMemory) -> Stat
 }
 
 fn shrinkage_error(detail: &str) -> Status {
-    invalid(
-        "files",
-        format!("{detail}; if it is correct, import it with --allow-shrink"),
-    )
+    let message = format!("{detail}; if it is correct, import it with --allow-shrink");
+    status::with_summary(invalid("files", message), detail!("watch-list-seems-incomplete"))
 }
