@@ -15,6 +15,7 @@ use crate::formatting::{
 };
 use crate::frame::{Frame, View, load_error_page, refusal_page, request_id_field, status_message};
 use crate::language::say;
+use crate::verdict::reason_sentence;
 
 pub(crate) const PAGE_PATH: &str = "/policies";
 /// The number of drift charts shown initially. The rest are in a collapsed section.
@@ -198,7 +199,7 @@ async fn compare_with_active(api: &ApiClient, digest: &str) -> Result<(String, p
 }
 
 /// Renders the comparison. In each row, `active` is the active policy's recommendation. `tried` is that of the policy
-/// called `name`, and `because` is its reason.
+/// called `name`, and `reason` is its reason.
 fn differences(name: &str, comparison: &pb::TryPolicyResponse) -> Markup {
     let differing = comparison.counts.iter().filter(|item| item.active != item.tried);
     let differing: u32 = differing.map(|item| item.containers).sum();
@@ -228,7 +229,8 @@ fn differences(name: &str, comparison: &pb::TryPolicyResponse) -> Markup {
                                 tr data-row="" {
                                     td { a href=(format!("/case/{}", item.inspection)) { (container_number(&item.equipment_id)) } }
                                     td { (tier_badge(item.active())) } td { (tier_badge(item.tried())) }
-                                    td.why title=(item.because) { (item.because) }
+                                    @let reason = item.reason.as_ref().map(|reason| reason_sentence(reason, None)).unwrap_or_default();
+                                    td.why title=(reason) { (reason) }
                                 }
                             }
                         }

@@ -25,9 +25,9 @@ DATA_SOURCES = ["actors/simulator", "actors/reports/src/simulation", "node/src/d
 # Names and symbols that are the same in every language.
 UNIVERSAL = {"portcullis", "min", "kev", "mev", "khz", "mhz", "ppm", "ppb", "kib", "mib", "gib", "cps", "enter", "esc", "gmbh", "nordic", "star"}
 # These pages show sentences that the API has only in English. docs/reference/languages.md lists them.
-PAGES_WITH_ENGLISH = re.compile(r"/policies/[0-9a-f]{64}|/reports/compliance")
-# On these, only the passages that are marked as English are exempt: invalid arguments, and a candidate policy's reasons.
-PAGES_WITH_MARKED_ENGLISH = re.compile(r"/search/trader|/image/pane|/rollout|/policies$")
+PAGES_WITH_ENGLISH = re.compile(r"/reports/compliance")
+# On these, only the passages that are marked as English are exempt: invalid arguments.
+PAGES_WITH_MARKED_ENGLISH = re.compile(r"/search/trader|/image/pane")
 # Pages of one kind differ in their findings and states.
 PAGES_PER_KIND = 3
 CASES = 25

@@ -419,7 +419,8 @@ pub(crate) fn encode_conclusion(conclusion: &Conclusion) -> pb::Conclusion {
     }
 }
 
-pub(crate) fn encode_reason(reason: &Reason) -> pb::Reason {
+/// Encodes a reason for a verdict.
+pub fn encode_reason(reason: &Reason) -> pb::Reason {
     use pb::reason::{NotSeen, Reason as Kind, ScoreReached, Stale};
     let kind = match reason {
         Reason::Score {

@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use portcullis_consensus::View;
-use portcullis_domain::explanation::explain;
+use portcullis_domain::explanation::{Explanation, explain};
 use portcullis_domain::fusion::Verdict;
 use portcullis_domain::inspection::{Conclusion, Inspection};
 use portcullis_domain::policy::Policy;
 use portcullis_proto::v1 as pb;
+use portcullis_wire::inspection::encode_reason;
 use portcullis_wire::vocabulary::encode_tier;
 use tonic::Status;
 
@@ -52,12 +53,17 @@ impl IndexQueries {
                     response.containers += 1;
                     *counts.entry((active_verdict.tier, candidate_verdict.tier)).or_insert(0) += 1;
                     if active_verdict.tier != candidate_verdict.tier && response.differences.len() < DIFFERENCES_MAX {
+                        let tier = candidate_verdict.tier;
+                        let explanation = explain_verdict(&policy, inspection, conclusion, candidate_verdict);
                         response.differences.push(pb::TriedContainer {
                             inspection: inspection.no.0,
                             equipment_id: inspection.equipment.to_string(),
                             active: encode_tier(active_verdict.tier).into(),
-                            tried: encode_tier(candidate_verdict.tier).into(),
-                            because: explain_verdict(&policy, inspection, conclusion, candidate_verdict),
+                            tried: encode_tier(tier).into(),
+                            reason: explanation
+                                .as_ref()
+                                .map(|explained| encode_reason(&explained.cause.reason)),
+                            because: explanation.map(|explained| explained.sentence).unwrap_or_default(),
                         });
                     }
                 },
@@ -75,7 +81,12 @@ impl IndexQueries {
     }
 }
 
-fn explain_verdict(policy: &Policy, inspection: &Inspection, conclusion: &Conclusion, verdict: Verdict) -> String {
+fn explain_verdict(
+    policy: &Policy,
+    inspection: &Inspection,
+    conclusion: &Conclusion,
+    verdict: Verdict,
+) -> Option<Explanation> {
     let mut inspection = inspection.clone();
     inspection.conclusion = Some(Arc::new(Conclusion {
         verdict,
@@ -84,6 +95,4 @@ fn explain_verdict(policy: &Policy, inspection: &Inspection, conclusion: &Conclu
     // Explain the conclusion itself, even if a later scan has superseded it.
     inspection.scans.clear();
     explain(policy, &inspection)
-        .map(|explained| explained.sentence)
-        .unwrap_or_default()
 }
