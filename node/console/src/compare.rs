@@ -91,7 +91,7 @@ async fn load_case(api: &ApiClient, number: u64) -> Result<pb::Inspection, Statu
 /// Parses the optional `with` query parameter, the inspection to compare with.
 fn chosen_inspection(frame: &Frame) -> Result<Option<u64>, Status> {
     let parameter = Some(frame.query_param("with")).filter(|parameter| !parameter.is_empty());
-    let invalid = |_| Status::invalid_argument("the parameter `with` must be an inspection number");
+    let invalid = |_| Status::invalid_argument(say!("problem-bad-address"));
     parameter.map(str::parse::<u64>).transpose().map_err(invalid)
 }
 

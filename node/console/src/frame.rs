@@ -529,9 +529,12 @@ pub(crate) fn quoted(text: &str) -> Markup {
 pub(crate) fn status_message(status: &Status) -> Markup {
     // Messages have the form "REASON (field): detail". Users need only the detail.
     let text = status.message();
-    let parts = text
-        .split_once(": ")
-        .filter(|(reason, _)| reason.starts_with(|first: char| first.is_ascii_uppercase()));
+    // The console's own messages have no reason, but may have a colon.
+    let has_reason = |prefix: &str| {
+        let reason = prefix.split(" (").next().unwrap_or_default();
+        reason.bytes().all(|byte| byte.is_ascii_uppercase() || byte == b'_')
+    };
+    let parts = text.split_once(": ").filter(|(prefix, _)| has_reason(prefix));
     let reason = parts.and_then(|(reason, _)| reason.split(' ').next());
     let translated = reason.and_then(|reason| translate_code("refusal", reason, ""));
     let message = parts.map_or(text, |(_, rest)| rest);
@@ -599,6 +602,7 @@ mod tests {
             "The link was used before, or its time is over."
         );
         assert_eq!(render("nobody answers"), "Nobody answers.");
+        assert_eq!(render("Nom incorrect : Ana"), "Nom incorrect : Ana.");
         let german = in_german(|| render("UNKNOWN_LINK (link): the link was used before"));
         assert!(
             german.starts_with("Dieser Link") && german.contains("The link was used before."),

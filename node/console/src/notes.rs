@@ -136,8 +136,7 @@ pub(crate) fn parse_mark(fields: &Fields) -> Result<Option<pb::ImageMark>, Statu
         return Ok(None);
     }
     let parse_field = |name: &str| {
-        let to_status =
-            |_| Status::invalid_argument(format!("the mark's field {name} is not a number; draw the mark again"));
+        let to_status = |_| Status::invalid_argument(say!("problem-bad-mark", field = name));
         fields.get(name).parse::<u16>().map_err(to_status)
     };
     Ok(Some(pb::ImageMark {

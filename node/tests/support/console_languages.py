@@ -26,8 +26,6 @@ DATA_SOURCES = ["actors/simulator", "actors/reports/src/simulation", "node/src/d
 UNIVERSAL = {"portcullis", "min", "kev", "mev", "khz", "mhz", "ppm", "ppb", "kib", "mib", "gib", "cps", "enter", "esc", "gmbh", "nordic", "star"}
 # These pages show sentences that the API has only in English. docs/reference/languages.md lists them.
 PAGES_WITH_ENGLISH = re.compile(r"/reports/compliance")
-# On these, only the passages that are marked as English are exempt: invalid arguments.
-PAGES_WITH_MARKED_ENGLISH = re.compile(r"/search/trader|/image/pane")
 # Pages of one kind differ in their findings and states.
 PAGES_PER_KIND = 3
 CASES = 25
@@ -184,8 +182,6 @@ def check(base: str) -> None:
     for path, html in pages.items():
         if PAGES_WITH_ENGLISH.match(path):
             continue
-        if PAGES_WITH_MARKED_ENGLISH.match(path):
-            html = re.sub(r'(<span[^>]* lang="en">)[^<]*', r"\1", html)
         for text in set(Page(html).texts):
             for phrase in bypasses(text, data):
                 found.setdefault(phrase, f"{path}: {phrase!r} in {text.strip()[:120]!r}")

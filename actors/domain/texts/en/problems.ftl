@@ -22,3 +22,4 @@ watch-list-seems-incomplete = the list seems incomplete; if it is correct, impor
 watch-list-threshold-high = at threshold { $threshold }, a name inside a sentence or a goods description is not a hit; it scores { $max } at most
 watch-list-threshold-lost = the previous threshold cannot be read, so { $threshold } applies; for another, import again with --threshold
 watch-list-threshold-range = give a score from { $min } to 100
+search-text-length = give 1 to { $max } bytes of text

@@ -18,6 +18,8 @@ use crate::frame::{format_sentence, refusal_page};
 use crate::language::say;
 use crate::readings::{self, XrayPicture};
 
+const DIGEST_BYTES: usize = 32;
+
 macro_rules! scripts {
     ($($name:literal),*) => {
         &[$((concat!("/viewer/", $name, ".js"), include_str!(concat!("../../assets/viewer/", $name, ".js")))),*]
@@ -86,7 +88,8 @@ async fn fetch_by_query(api: &ApiClient, params: &Fields) -> Result<XrayPicture,
     let digest = params.get("digest");
     let byte = |offset: usize| u8::from_str_radix(digest.get(offset..offset + 2)?, 16).ok();
     let bytes: Option<Vec<u8>> = (0..digest.len()).step_by(2).map(byte).collect();
-    let bytes = bytes.ok_or_else(|| Status::invalid_argument("the parameter `digest` must be hexadecimal"))?;
+    let bytes = bytes.filter(|bytes| bytes.len() == DIGEST_BYTES);
+    let bytes = bytes.ok_or_else(|| Status::invalid_argument(say!("problem-bad-address")))?;
     fetch_by_digest(api, &bytes).await
 }
 

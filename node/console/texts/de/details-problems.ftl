@@ -22,3 +22,4 @@ detail-watch-list-seems-incomplete = die Liste scheint unvollständig; wenn sie 
 detail-watch-list-threshold-high = beim Mindestwert { $threshold } ist ein Name in einem Satz oder einer Warenbeschreibung kein Treffer; er erreicht höchstens { $max }
 detail-watch-list-threshold-lost = der bisherige Mindestwert ist nicht lesbar, daher gilt { $threshold }; importieren Sie erneut, um einen anderen anzugeben
 detail-watch-list-threshold-range = geben Sie einen Mindestwert von { $min } bis 100 an
+detail-search-text-length = geben Sie einen Text von 1 bis { $max } Bytes ein

@@ -23,3 +23,4 @@ detail-watch-list-seems-incomplete = la lista parece incompleta; si es correcta,
 detail-watch-list-threshold-high = con una puntuación mínima de { $threshold }, un nombre dentro de una frase o de una descripción de mercancías no es una coincidencia; obtiene { $max } como máximo
 detail-watch-list-threshold-lost = la puntuación mínima anterior no se puede leer, así que se aplica { $threshold }; vuelva a importar la lista para indicar otra
 detail-watch-list-threshold-range = indique una puntuación de { $min } a 100
+detail-search-text-length = introduzca un texto de 1 a { $max } bytes

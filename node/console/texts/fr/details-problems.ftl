@@ -23,3 +23,4 @@ detail-watch-list-seems-incomplete = la liste semble incomplète ; si elle est 
 detail-watch-list-threshold-high = avec un score minimal de { $threshold }, un nom dans une phrase ou une désignation de marchandises n’est pas une correspondance ; il obtient au plus { $max }
 detail-watch-list-threshold-lost = le score minimal précédent est illisible, { $threshold } s’applique donc ; réimportez la liste pour en indiquer un autre
 detail-watch-list-threshold-range = indiquez un score de { $min } à 100
+detail-search-text-length = saisissez un texte de 1 à { $max } octets

@@ -259,10 +259,10 @@ pub(super) async fn find_open_or_closed(core: &Core, view: &View, no: Inspection
 /// Validates the length of `text`. The error does not quote the text, which may be a name.
 fn check_text(field: &str, text: &str) -> Result<(), Status> {
     match text.trim().is_empty() || text.len() > TEXT_MAX {
-        true => Err(status::invalid(&InvalidField::new(
+        true => Err(status::invalid_typed(
             field,
-            format!("give 1 to {TEXT_MAX} bytes of text"),
-        ))),
+            &portcullis_domain::detail!("search-text-length", max = TEXT_MAX),
+        )),
         false => Ok(()),
     }
 }
