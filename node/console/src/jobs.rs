@@ -15,7 +15,7 @@ use crate::Backend;
 use crate::api_client::ApiClient;
 use crate::controls::{FormDraft, FormError, READ_AFTER_WRITE};
 use crate::formatting::{person_name, time};
-use crate::frame::{Frame, request_id_field};
+use crate::frame::{Frame, quoted, request_id_field};
 use crate::input_format::ppm_as_percent;
 use crate::language::say;
 
@@ -148,7 +148,8 @@ fn render_state(job: &pb::Job) -> Markup {
     html! {
         b.tag.warn[is_fault] { (text) } " "
         @if job.state() == pb::JobState::Running { progress max="100" value=[known_percent] aria-label=(job_name(job)) {} " " }
-        @if let Some(step) = step_name(&job.detail) { (step) } @else { span lang="en" { (job.detail) } }
+        @if job.state() == pb::JobState::Failed { (say!("problem-job-failed")) " " (quoted(&job.detail)) }
+        @else if let Some(step) = step_name(&job.detail) { (step) } @else { span lang="en" { (job.detail) } }
     }
 }
 
