@@ -121,7 +121,7 @@ photo-none-chosen = Elija al menos una foto.
 ## Targeting
 
 targeting-title = Selectividad
-holds-tab = Bloqueos y cupo
+holds-tab = Bloqueos
 holds-title = Contenedores y conocimientos de embarque bloqueados
 holds-none = No hay nada bloqueado.
 holds-new = Bloquear un contenedor
@@ -155,7 +155,6 @@ approvals-done-requested = La solicitud quedó registrada. Nada cambia hasta que
 approvals-done = Aprobado. Un contenedor retenido o en revisión sigue necesitando una decisión en su caso.
 approvals-unknown = Acción desconocida. Recargue la página.
 budget-title = Cupo de escaneos de hoy
-budget-none = La política «{ $policy }» no tiene cupo: se escanean todos los contenedores.
 budget-used = { $used } de { $budget } escaneos usados hasta ahora
 budget-exceeded = Las selecciones obligatorias ya superan el cupo por sí solas.
 budget-today = Hoy
@@ -420,7 +419,6 @@ trader-means = Los nombres que solo difieren en mayúsculas, acentos, espacios y
 
 ## Rollout
 
-rollout-title = Despliegue de políticas
 rollout-none = La política «{ $active }» decide sobre todos los contenedores. Aún no se ha probado ninguna candidata.
 rollout-shadow-runs = «{ $name }» se ejecuta en sombra y solo se compara. «{ $active }» decide sobre todos los contenedores.
 rollout-canary-runs = Como canario, «{ $name }» decide sobre el { $share } de los contenedores. «{ $active }» decide sobre el resto.
@@ -429,7 +427,6 @@ rollout-rolled-back-high = «{ $name }» se revirtió automáticamente porque re
 rollout-rolled-back-low = «{ $name }» se revirtió automáticamente porque retenía muy pocos contenedores. «{ $active }» decide sobre todos los contenedores.
 rollout-activated = La última ejecución terminó con la activación de «{ $name }». «{ $active }» decide sobre todos los contenedores.
 rollout-ended = La ejecución de «{ $name }» ha terminado. «{ $active }» decide sobre todos los contenedores.
-rollout-observe-only = Carriles de solo observación, que no envían órdenes a las barreras: { $lanes }
 rollout-shadow-run = Ejecución en sombra
 rollout-canary-run = Ejecución como canario
 rollout-active-then = Política de entonces

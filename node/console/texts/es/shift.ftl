@@ -140,7 +140,6 @@ to-the-content = Ir al contenido
 view-examinations = Reconocimientos
 view-targeting = Selectividad
 view-vessels = Buques
-view-rollout = Despliegue
 more-views = Más
 seek = Buscar
 seek-what = Contenedor, precinto, operador, mercancía
