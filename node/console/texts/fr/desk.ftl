@@ -121,7 +121,7 @@ photo-none-chosen = Choisissez au moins une photo.
 ## Targeting
 
 targeting-title = Ciblage
-holds-tab = Blocages et quota
+holds-tab = Blocages
 holds-title = Conteneurs et connaissements bloqués
 holds-none = Rien n’est bloqué.
 holds-new = Bloquer un conteneur
@@ -155,7 +155,6 @@ approvals-done-requested = La demande est inscrite au journal. Rien ne change ta
 approvals-done = Demande approuvée. Un conteneur retenu pour visite ou pour vérification attend toujours une décision dans son dossier.
 approvals-unknown = Cette action est inconnue. Rechargez la page.
 budget-title = Quota de scans du jour
-budget-none = La politique « { $policy } » n’a pas de quota : chaque conteneur est scanné.
 budget-used = Scans utilisés jusqu’ici : { $used } sur { $budget }
 budget-exceeded = Les sélections obligatoires dépassent à elles seules le quota.
 budget-today = Aujourd’hui
@@ -420,7 +419,6 @@ trader-means = Les noms qui ne diffèrent que par la casse, les accents, les esp
 
 ## Rollout
 
-rollout-title = Déploiement d’une politique
 rollout-none = La politique « { $active } » décide pour tous les conteneurs. Aucune candidate n’a encore été essayée.
 rollout-shadow-runs = « { $name } » est en essai à blanc et sert seulement à comparer. « { $active } » décide pour tous les conteneurs.
 rollout-canary-runs = En essai réel, « { $name } » décide pour { $share } des conteneurs. « { $active } » décide pour les autres.
@@ -429,7 +427,6 @@ rollout-rolled-back-high = « { $name } » a été retirée automatiquement, c
 rollout-rolled-back-low = « { $name } » a été retirée automatiquement, car elle retenait trop peu de conteneurs. « { $active } » décide pour tous les conteneurs.
 rollout-activated = Le dernier essai s’est conclu par l’activation de « { $name } ». « { $active } » décide pour tous les conteneurs.
 rollout-ended = L’essai de « { $name } » est terminé. « { $active } » décide pour tous les conteneurs.
-rollout-observe-only = Voies en observation seule, qui ne commandent pas la barrière : { $lanes }
 rollout-shadow-run = Essai à blanc
 rollout-canary-run = Essai réel
 rollout-active-then = Politique alors en vigueur

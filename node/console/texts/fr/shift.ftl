@@ -170,7 +170,6 @@ to-the-content = Aller au contenu
 view-examinations = Visites
 view-targeting = Ciblage
 view-vessels = Navires
-view-rollout = Déploiement
 more-views = Plus
 seek = Rechercher
 seek-what = Conteneur, scellé, opérateur, marchandises
