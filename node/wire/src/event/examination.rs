@@ -2,7 +2,6 @@
 
 use portcullis_domain::event::{Event, events_outside};
 use portcullis_domain::examination::Find;
-use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::event::{self as pb_event, Details};
 
 use crate::announcement::encode_digest;
