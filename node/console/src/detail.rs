@@ -37,7 +37,10 @@ fn translate_value(kind: &Kind) -> Option<String> {
         Kind::Detail(detail) => translate(detail)?,
         Kind::List(list) => {
             let items = list.items.iter().map(|item| translate_value(item.kind.as_ref()?));
-            items.collect::<Option<Vec<_>>>()?.join(&list.separator)
+            // A separator with a word in it is English.
+            let has_word = list.separator.contains(char::is_alphabetic);
+            let separator = if has_word { ", " } else { &list.separator };
+            items.collect::<Option<Vec<_>>>()?.join(separator)
         }
     })
 }
@@ -166,6 +169,14 @@ mod tests {
         );
         assert_eq!(translate(&known), None);
         assert_eq!(in_german(|| translate(&radiation("unknown"))), None);
+    }
+
+    #[test]
+    fn a_list_is_never_joined_with_an_english_word() {
+        let items = ["A", "B"].map(|item| value(Kind::Text(item.to_owned()))).into();
+        let separator = " and ".to_owned();
+        let list = Kind::List(pb::DetailList { separator, items });
+        assert_eq!(in_german(|| translate_value(&list)).unwrap(), "A, B");
     }
 
     #[test]
