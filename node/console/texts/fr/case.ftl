@@ -316,7 +316,7 @@ step-decide = accordez la mainlevée ou prononcez la saisie.
 step-on-hold = donnez suite au motif du blocage. Deux agents doivent lever le blocage avant toute mainlevée.
 step-second-officer = un autre agent doit décider (double validation).
 step-observed = rien ici. La voie est en observation seule : le résultat n’est qu’une recommandation, et c’est l’autre procédure du port qui décide.
-step-open-examination = Fiche de visite
+step-open-examination = Formulaire de visite
 likelihood = Probabilité de la menace
 case-links = Dans ce dossier
 proposal = Recommandation
@@ -379,7 +379,7 @@ gate-step-unscreened = Un nom a été effacé ou était illisible. Comparez les 
 gate-house_bills = Connaissements fils manquants
 gate-step-house_bills = Le transitaire les envoie. Une fois le délai dépassé, décidez sans eux.
 gate-other_port = Cargaison destinée à un autre port
-gate-step-other_port = Décidez s’il est finalement déchargé ici ; sinon, clôturez le séjour.
+gate-step-other_port = S’il est finalement déchargé ici, décidez ; sinon, clôturez le séjour.
 gate-watchlist_hit = Correspondance sur une liste de surveillance
 gate-step-watchlist_hit = Comparez avec l’entrée de la liste, et écartez un faux positif. Si la correspondance est avérée, retenez le conteneur ou prononcez la saisie.
 gate-unreleased_exit = Sortie sans mainlevée
@@ -591,13 +591,13 @@ scan-flaw-too_old = Il a été réalisé avant ce séjour.
 scan-flaw-future = Son heure d’acquisition est dans le futur ; vérifiez l’horloge du scanner.
 scan-flaw-other_terminal = Son émetteur ne peut transmettre des scans que pour un autre terminal.
 scan-flaw-before_referral = Un agent a demandé un scan depuis.
-scan-flaw-nearby = Il n’a été rapproché que par l’heure, et peut donc concerner un autre conteneur.
+scan-flaw-nearby = Il n’a été rattaché que d’après l’heure, et peut donc concerner un autre conteneur.
 scan-flaw-candidate = Il n’a pas de numéro valide, et peut donc concerner un autre conteneur.
-scan-flaw-damaged = Son enregistrement est endommagé et a pu perdre une alarme.
+scan-flaw-damaged = Son enregistrement est endommagé, et une alarme a pu être perdue.
 scan-mentioned = est mentionné dans l’enregistrement ou son chemin
 scan-attribution = Attribution
 scan-nearby = est passé sur la voie à ce moment, et ne peut pas sortir
-scan-joined = Sans numéro ; rapproché par l’heure et l’ordre de passage
+scan-joined = Sans numéro ; rattaché d’après l’heure et l’ordre de passage
 scan-read-as = Lu comme
 scan-containers = Conteneurs du scan
 scan-plates = Plaques
@@ -629,7 +629,7 @@ check-goods = Marchandises
 check-parties = Parties
 check-state = { $state ->
     [passed] Satisfaisant
-    [failed] Échec
+    [failed] Non satisfaisant
     [pending] En attente
     [not_made] Non effectué
     [not_applicable] Sans objet
@@ -758,7 +758,7 @@ finding-SIMULATED = Il s’agit d’un exercice : ce conteneur n’existe pas.
 finding-LEFT_UNRELEASED = Le conteneur a quitté le port sans y être autorisé.
 finding-HIDDEN_IN_EXERCISE = Le contenu réel d’un exercice, à lire après la décision.
 finding-NQR_UNUSABLE = Une mesure de résonance est inexploitable.
-finding-NQR_METAL_LOAD = Du métal perturbe la mesure ; des marchandises peuvent être masquées.
+finding-NQR_METAL_LOAD = Du métal perturbe la mesure ; des marchandises peuvent être masquées par un blindage.
 finding-NQR_RINGING = La bobine oscillait encore dans la fenêtre des échos ; cette partie a été retranchée.
 finding-NQR_INTERFERENCE = Un émetteur brouillait l’emplacement possible d’une raie ; ces fréquences ont été ignorées.
 finding-NQR_REFERENCE_MISSING = Une mesure du bruit manque ; des interférences peuvent passer inaperçues.

@@ -15,4 +15,4 @@ detail-portal-pass-incomplete = une partie du passage est manquante ou illisible
 detail-portal-log-gap = le journal du portique a une lacune pendant ou avant ce passage, qui peut cacher une alarme
 detail-portal-neutron-burst = un échantillon compte bien plus de neutrons que le reste du passage
 detail-weighbridge-stuck = le pont-bascule indique toujours la même masse brute
-detail-weighbridge-repeats = les deux tickets précédents ont la même masse brute ; le pont-bascule est donc peut-être bloqué
+detail-weighbridge-repeats = les deux tickets précédents ont la même masse brute ; le pont-bascule est donc peut-être figé

@@ -60,7 +60,7 @@ pilot-row-conflict = Une autre ligne donne un résultat différent pour ce dossi
 
 pilot-week-1 = Semaine 1 : raccorder
 pilot-week-2 = Semaine 2 : observer
-pilot-week-3 = Semaine 3 : mettre en service
+pilot-week-3 = Semaine 3 : faire l’apprentissage
 pilot-week-4 = Semaine 4 : passer en mode contraignant
 pilot-state = État
 pilot-criterion = Critère

@@ -76,7 +76,7 @@ station-needs-scripts = La lecture des images exige JavaScript.
 view-reading = Lecture
 room-title = Salle de lecture
 room-read = Lire
-room-overview = Vue d’ensemble
+room-overview = Synthèse
 room-waiting = { $count ->
     [one] { $count } scan en attente
    *[other] { $count } scans en attente
