@@ -309,7 +309,7 @@ detail-recognition-alarm = { $recognizer }: alarma; objetos: { $objects }
 detail-recognition-objects-unassessed = { $recognizer }: objetos blindados: { $shielded }; sin evaluar: { $unassessed }
 detail-recognition-undecided = { $recognizer } no pudo decidir
 detail-scan-file-defective = { $cause }
-detail-scan-lane-interpretation-failed = no se pudieron interpretar sus archivos; consulte el registro del nodo que gestiona su carril
+detail-scan-lane-interpretation-failed = no se pudieron interpretar sus archivos; consulte el registro técnico del nodo que ejecuta su carril
 detail-score-capped = , con tope en { $weight_db } dB
 detail-score-model-simulated = {" "}(modelo simulado)
 detail-score-of-declaration = { $family }, artículo { $item }: { $weight_db } dB{ $simulated }{ $cap } = { $terms }

@@ -2,7 +2,7 @@
 # Spanish for actors/domain/texts/en/devices.ftl.
 
 detail-scanner-faulty = el último registro de { $scanner } muestra una avería, así que no puede descartar la sospecha sobre ningún contenedor; consulte DEVICE_FAULT en ese caso y revise el dispositivo
-detail-scanner-clock-off = el reloj de { $scanner } se desvía más que su margen; el registro de la pasarela indica cuánto. Corrija el reloj o time_zone
+detail-scanner-clock-off = el reloj de { $scanner } se desvía más que su margen; el registro técnico de la pasarela indica cuánto. Corrija el reloj o time_zone
 detail-device-clock-ahead = el reloj del dispositivo va { $offset_s } s adelantado, así que se corrigió la hora de captura
 detail-device-clock-behind = el reloj del dispositivo va { $offset_s } s atrasado, así que se corrigió la hora de captura
 detail-portal-reports-alarm = el registro N42 del portal indica una alarma

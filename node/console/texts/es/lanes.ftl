@@ -7,13 +7,13 @@ board-no-devices = Sin dispositivos
 board-checks-not-made = Comprobaciones no realizadas: { $checks }
 board-no-checks = ninguna
 board-image-waived = Imagen, escaneo dispensado
-board-checks-period = Las comprobaciones no realizadas se cuentan para los contenedores notificados en los últimos 7 días.
+board-checks-period = Las comprobaciones no realizadas se cuentan para los contenedores con aviso previo en los últimos 7 días.
 board-checks-by-device = Informe por dispositivo
 board-no-lanes = Sin carriles
 board-lanes = { $count ->
     [one] Carril { $lanes }
    *[other] Carriles { $lanes }
 }
-board-kill = Provocar la caída del nodo { $node }
+board-kill = Hacer caer el nodo { $node }
 board-kill-means = Solo en la demostración: provoque la caída de un nodo y vea cómo sus carriles pasan a los demás. Después, la demostración lo reinicia.
 board-kill-refused = Solo el operador de la demostración puede provocar la caída de un nodo, y nunca la del que sirve esta página.

@@ -5,7 +5,7 @@ pilot-banner = { $count ->
     [one] El carril { $lanes } es de solo observación.
    *[other] Los carriles { $lanes } son de solo observación.
 }
-pilot-banner-means = Decide su procedimiento actual. Comuníquele de inmediato cualquier sospecha.
+pilot-banner-means = Rige su procedimiento actual. Comunique de inmediato cualquier sospecha a sus responsables.
 pilot-agreement = Concordancia
 
 pilot-enforce = Pasar el carril { $lane } al modo vinculante
