@@ -1,5 +1,5 @@
 //! Checks the documentation for broken links, missing files and machine-specific paths, reporting page and line. Also
-//! checks the manual's table of contents and word limit.
+//! checks the manual's table of contents and word limits.
 
 use std::path::Path;
 
@@ -8,6 +8,18 @@ const FILE_EXTENSIONS: [&str; 5] = [".md", ".toml", ".proto", ".py", ".rs"];
 
 /// Path prefixes that are specific to a developer's or build machine.
 const LOCAL_PATH_PREFIXES: [&str; 3] = ["/home/", "/Users/", "C:\\"];
+
+/// Reference pages that are generated from the code, and so have no word limit.
+const GENERATED_PAGES: [&str; 8] = [
+    "reference/alarms.md",
+    "reference/commands.md",
+    "reference/configuration.md",
+    "reference/export-columns.md",
+    "reference/findings.md",
+    "reference/release-conditions.md",
+    "reference/roles.md",
+    "reference/rule-fields.md",
+];
 
 /// Repository files: the path relative to the root and, for Markdown files, the content.
 type Files = Vec<(String, Option<String>)>;
@@ -46,14 +58,23 @@ fn the_table_of_contents_has_every_page_of_the_manual() {
 }
 
 #[test]
-fn the_guides_have_at_most_45_000_words() {
+fn the_guides_have_at_most_42_000_words() {
     let guides = manual_pages()
         .into_iter()
         .filter(|(path, _)| !path.starts_with("reference/"));
     let others = ["README.md", "CHANGELOG.md", "deploy/README.md"].map(read);
     let pages = guides.map(|(_, text)| text).chain(others);
     let words: usize = pages.map(|text| text.split_whitespace().count()).sum();
-    assert!(words <= 45_000, "{words} words; see Documentation in CONTRIBUTING.md");
+    assert!(words <= 42_000, "{words} words; see Documentation in CONTRIBUTING.md");
+}
+
+#[test]
+fn the_written_reference_has_at_most_58_500_words() {
+    let pages = manual_pages()
+        .into_iter()
+        .filter(|(path, _)| path.starts_with("reference/") && !GENERATED_PAGES.contains(&path.as_str()));
+    let words: usize = pages.map(|(_, text)| text.split_whitespace().count()).sum();
+    assert!(words <= 58_500, "{words} words; see Documentation in CONTRIBUTING.md");
 }
 
 #[test]
