@@ -13,7 +13,7 @@ use portcullis_proto::v1 as pb;
 use tonic::{Code, Status};
 
 pub(crate) use self::banners::{alarm_description, kind_and_subject, priority_badge, remedy};
-pub(crate) use self::navigation::View;
+pub(crate) use self::navigation::{View, home_path};
 use crate::Backend;
 use crate::api_client::{ApiClient, is_outcome_unknown};
 use crate::browser::{cookie, is_encrypted, set_cookie_header};
@@ -375,16 +375,18 @@ where
     }
 }
 
-/// Redirects to the page that asked for a login, or else to the start page for the user's roles.
-pub(crate) async fn home(api: ApiClient, extensions: Extensions, headers: HeaderMap) -> Response {
-    if let Some(address) = cookie(&headers, RETURN_COOKIE) {
-        let deletion = set_cookie_header(RETURN_COOKIE, "", is_encrypted(&extensions));
-        return ([deletion], Redirect::to(safe_redirect_path(address))).into_response();
-    }
-    let api = api.without_retries();
+/// Redirects to the page that asked for a login, if there is one.
+pub(crate) fn return_after_login(extensions: &Extensions, headers: &HeaderMap) -> Option<Response> {
+    let address = cookie(headers, RETURN_COOKIE)?;
+    let deletion = set_cookie_header(RETURN_COOKIE, "", is_encrypted(extensions));
+    Some(([deletion], Redirect::to(safe_redirect_path(address))).into_response())
+}
+
+/// Loads the part of a frame that the choice of a start page needs. [`Frame::load`] would refuse a guard, who may not
+/// read the status.
+pub(crate) async fn load_for_start_page(api: &ApiClient) -> Frame {
     let login = api.login().get_login(pb::GetLoginRequest {}).await;
     let login = login.map(tonic::Response::into_inner).unwrap_or_default();
-    // `Frame::load` would refuse a guard, who may not read the status.
     let mut frame = Frame {
         authenticated_name: if login.claimed { String::new() } else { login.name },
         permitted_methods: login.methods,
@@ -394,11 +396,7 @@ pub(crate) async fn home(api: ApiClient, extensions: Extensions, headers: Header
         let status = api.cluster().get_status(pb::GetStatusRequest {}).await;
         frame.status = status.map(tonic::Response::into_inner).unwrap_or_default();
     }
-    let path = match Box::pin(crate::first_steps::is_start_page(&api, &frame)).await {
-        true => crate::first_steps::PAGE_PATH,
-        false => navigation::home_path(&frame),
-    };
-    Redirect::to(path).into_response()
+    frame
 }
 
 /// Serves the frame's live fragments, for pages without live content of their own.

@@ -75,6 +75,7 @@ mod gatehouse;
 mod handover;
 mod help;
 mod history;
+mod home;
 mod image_verdicts;
 mod input_format;
 mod inspection;
@@ -143,7 +144,7 @@ pub type Backend = BoxCloneSyncService<Request<Body>, Response<Body>, Infallible
 /// Returns the router for all console pages and assets.
 pub fn router(backend: Backend) -> Router {
     Router::new()
-        .route("/", get(frame::home))
+        .route("/", get(home::redirect))
         .route("/live/frame", get(frame::live))
         .route(first_steps::PAGE_PATH, get(first_steps::page))
         .route("/today", get(today::page))

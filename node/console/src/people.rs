@@ -415,13 +415,13 @@ mod tests {
     #[test]
     fn shows_only_permitted_actions_and_escapes_names() {
         let mut user = pb::User {
-            name: "person/<b>".to_owned(),
+            name: "person/<u>".to_owned(),
             enrolled: true,
             ..pb::User::default()
         };
         let rendered = account_entry(&Frame::for_test("person/it", &[INVITE_METHOD]), &user).into_string();
         assert!(
-            rendered.contains("\"reset\"") && !rendered.contains("\"confirm\"") && !rendered.contains("<b>"),
+            rendered.contains("\"reset\"") && !rendered.contains("\"confirm\"") && !rendered.contains("<u>"),
             "{rendered}"
         );
         user.confirmable = true;

@@ -123,7 +123,7 @@ fn sections(frame: &Frame) -> Vec<Section> {
 }
 
 /// Returns the path of the user's start page.
-pub(super) fn home_path(frame: &Frame) -> &'static str {
+pub(crate) fn home_path(frame: &Frame) -> &'static str {
     permitted_views(frame)
         .into_iter()
         .min_by_key(|(view, .., work_method)| (!view.is_in_use(frame), !frame.may_call(work_method)))
