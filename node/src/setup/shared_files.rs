@@ -339,7 +339,8 @@ mod tests {
     #[test]
     fn a_setting_that_names_a_missing_file_is_not_shared() {
         let dir = tempfile::tempdir().unwrap();
-        let node = "[node]\ndata_dir = 'DIR/data'\n[webhooks]\nauthorities = 'DIR/config/typo.pem'\n";
+        let node = "[node]\nid = 1\ndata_dir = 'DIR/data'\n[cluster]\nname = 'port'\nbootstrap = true\n\
+                    [webhooks]\nauthorities = 'DIR/config/typo.pem'\n";
         let error = validate(&machine(dir.path(), &[(NODE_CONFIG, node)])).unwrap_err();
         assert!(
             error.to_string().contains("typo.pem, which does not exist"),
