@@ -108,7 +108,9 @@ impl Installation {
 
     /// Returns the key with which this machine's node signs checkpoints.
     async fn log_key(&self) -> String {
-        let printed = self.run(&format!("log key --endpoint 127.0.0.1:{}", self.port)).await;
+        let printed = self
+            .run(&format!("log key -o json --endpoint 127.0.0.1:{}", self.port))
+            .await;
         printed["key"].as_str().unwrap().to_owned()
     }
 

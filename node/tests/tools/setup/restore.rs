@@ -155,7 +155,7 @@ async fn a_backup_yields_the_signing_key_of_the_log_only_with_the_recovery_key()
         "--address 127.0.0.1 --restore {}",
         office.path("site/backups").display()
     );
-    let follow = format!("log key --follow {trusted}");
+    let follow = format!("log key -o json --follow {trusted}");
 
     let mut with_key = Installation::new();
     std::fs::write(
