@@ -27,6 +27,9 @@ async fn no_text_on_any_page_bypasses_the_catalogues() {
     let settings = [("PORTCULLIS_NODE__LANGUAGES_DIR", languages_dir.to_owned())];
     let demo = Demo::start_with_env(dir.path(), &arguments, &settings).await;
     demo.wait_for_line("tip-off ").await;
+    fs::write(dir.path().join("scanner/MSKU1234565.png"), "not an image").unwrap();
+    let exit = ["inspection", "exit", "CSQU3054383", "--endpoint", &demo.endpoints[0]];
+    assert_eq!(portcullis(&exit, DEADLINE).await.code, Some(0));
     run_script(&python, ["check", &demo.endpoints[0]]).await;
     demo.interrupt().await;
 }

@@ -8,6 +8,7 @@ The pseudo-language has only fullwidth letters, so ASCII words on a page are eit
 
 import re
 import sys
+import time
 import urllib.error
 import urllib.parse
 import urllib.request
@@ -23,12 +24,14 @@ FULLWIDTH = {code: code + 0xFEE0 for code in range(128) if chr(code).isalpha()}
 FLUENT_SYNTAX = re.compile(r'(^[\w-]+ *=|^ +\*?\[[^]]*\]|\{ *"(?:[^"\\]|\\.)*" *\}|\{[^{}\n]*(?:\}|->))', re.MULTILINE)
 DATA_SOURCES = ["actors/simulator", "actors/reports/src/simulation", "node/src/demo", "node/src/exercise", "node/local", "cluster-config/policies"]
 # Names and symbols that are the same in every language.
-UNIVERSAL = {"portcullis", "min", "kev", "mev", "khz", "mhz", "ppm", "ppb", "kib", "mib", "gib", "cps", "enter", "esc", "gmbh", "nordic", "star"}
+UNIVERSAL = {"portcullis", "cli", "min", "kev", "mev", "khz", "mhz", "ppm", "ppb", "kib", "mib", "gib", "cps", "enter", "esc", "gmbh", "nordic", "star"}
 # These pages show sentences that the API has only in English. docs/reference/languages.md lists them.
 PAGES_WITH_ENGLISH = re.compile(r"/reports/compliance")
 # Pages of one kind differ in their findings and states.
 PAGES_PER_KIND = 3
 CASES = 25
+# The caller provokes the first two.
+ALARMS, ALARM_DEADLINE_S = ["exit", "record", "radiation"], 240
 # The node refuses the first, and the console the second.
 REFUSED_FORMS = [
     ("/policies/training", {"hold_rate": "99", "request": "r1", "name": "Ana"}),
@@ -173,10 +176,17 @@ def bypasses(text: str, data: str) -> list[str]:
     return [phrase for phrase in phrases if not is_data(phrase)]
 
 
+def wait_for_alarms(base: str) -> None:
+    deadline = time.monotonic() + ALARM_DEADLINE_S
+    while missing := [kind for kind in ALARMS if f'id="{kind}:' not in fetch(base, "/alarms")[1]]:
+        assert time.monotonic() < deadline, f"the demo raised no alarm of the kinds {missing}"
+        time.sleep(1)
+
+
 def check(base: str) -> None:
+    wait_for_alarms(base)
     pages, data = open_every_page(base), demo_data()
     assert f'<html lang="{TAG}"' in pages["/queue"], "the node has not loaded the pseudo-language"
-    assert any('class="rule alarm"' in html for html in pages.values()), "the demo has no alarm"
     assert any("<details><summary>" in html for path, html in pages.items() if "/case/" in path), "no case has findings"
     found = {}
     for path, html in pages.items():

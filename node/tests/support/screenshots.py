@@ -218,6 +218,8 @@ def operations(album: Album, demo: Demo, operator: Officer) -> None:
     demo.run("cluster", "wait", "--timeout", "120s")
     wait_for(operator, "/cluster", "h1", "All 3 nodes are up")
     album.crop("cluster", operator.page, "h1", "main table")
+    operator.visit("/lanes")
+    album.crop("lanes", operator.page, "header.bar", "#wall", margin=6)
     demo.run("drill", "run", "leader-lost", "--to", "reports")
     [report] = (demo.folder / "reports").glob("*leader-lost*.html")
     operator.page.goto(report.as_uri())

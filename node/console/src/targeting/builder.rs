@@ -14,13 +14,14 @@ pub(super) fn fields(draft: &FormDraft) -> Markup {
     let field = |name: &str, label: String, example: &str| {
         html! { label { span { (label) } input name=(name) value=(draft.get(name)) placeholder=(example) maxlength=(MAX_FIELD_LEN) autocomplete="off"; } }
     };
+    let country = |code: &str| crate::countries::name(code).unwrap_or_default();
     html! {
         p.s.m { (say!("builder-means")) }
         div.halves {
             (field("goods-words", say!("builder-words"), &say!("builder-words-example")))
             (field("goods-codes", say!("builder-codes"), "08, 2008.20"))
-            (field("origins", say!("builder-origins"), "Ecuador, CO"))
-            (field("dispatch", say!("builder-dispatch"), "Panama"))
+            (field("origins", say!("builder-origins"), &format!("{}, CO", country("EC"))))
+            (field("dispatch", say!("builder-dispatch"), &country("PA")))
             (field("ports", say!("builder-ports"), "ECGYE"))
             (field("vessels", say!("builder-vessels"), "Nordic Star"))
             (field("least-kg", say!("builder-least"), ""))

@@ -249,7 +249,9 @@ suspicion-custom = { $name } threat
 why-score = { $seen }: possible { $family }.
 why-unmet = Required evidence is { $kind ->
     [stale] too old
-   *[other] { $kind }
+    [inconclusive] inconclusive
+    [incomplete] incomplete
+   *[missing] missing
 } ({ $sources }).
 why-opaque = X-rays did not penetrate { $percent }% of the load.
 key-facts = Key facts
