@@ -7,7 +7,7 @@ mod views;
 use portcullis_detectors::radiography::SizeType;
 use portcullis_detectors::{DeclaredContainer, Trajectory, n42};
 use portcullis_domain::detail;
-use portcullis_domain::detail::{Detail, legacy};
+use portcullis_domain::detail::{Detail, Value, legacy};
 use portcullis_domain::evidence::{DetectionCapability, EVIDENCE_FINDINGS_MAX, Evidence, Modality, SampleFinding};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::fusion::{FusionCase, FusionRule};
@@ -135,9 +135,11 @@ impl Originals {
         let files_of_kind = |wanted| files.iter().filter(move |(_, kind, _)| *kind == wanted);
         let (mut budget, mut sources) = (DecodeBudget::default(), Vec::new());
         for &(index, _, bytes) in files_of_kind(FileKind::Image) {
-            let image = budget.charge(bytes).and_then(|()| self.decode_image(index, bytes));
-            if let Some(image) = self.ok_or_add_finding(index, image) {
-                self.ok_or_add_finding(index, image.defect().map_or(Ok(()), Err));
+            let image = budget
+                .charge_typed(bytes)
+                .and_then(|()| self.decode_image(index, bytes));
+            if let Some(image) = self.ok_or_add_typed_finding(index, image) {
+                self.ok_or_add_typed_finding(index, image.defect().map(Defect::to_detail).map_or(Ok(()), Err));
                 self.images.push(image);
                 sources.push(bytes);
             }
@@ -145,9 +147,9 @@ impl Originals {
         let mut failure = self.findings.first().cloned();
         for &(index, _, bytes) in files_of_kind(FileKind::LowEnergyImage) {
             let paired = budget
-                .charge(bytes)
+                .charge_typed(bytes)
                 .and_then(|()| self.attach_low_energy_image(index, bytes));
-            if self.ok_or_add_finding(index, paired).is_none() && self.setup.low_endpoint_kev.is_some() {
+            if self.ok_or_add_typed_finding(index, paired).is_none() && self.setup.low_endpoint_kev.is_some() {
                 failure = failure.or_else(|| self.findings.last().cloned());
             }
         }
@@ -168,23 +170,31 @@ impl Originals {
     }
 
     fn ok_or_add_finding<T>(&mut self, position: usize, result: Result<T, impl ToString>) -> Option<T> {
+        self.ok_or_add_typed_finding(position, result.map_err(|error| Detail::verbatim(error.to_string())))
+    }
+
+    fn ok_or_add_typed_finding<T>(&mut self, position: usize, result: Result<T, Detail>) -> Option<T> {
         let field = format!("file {}", position + 1);
-        let add_finding = |cause: String| {
-            let detail = detail!("scan-file-defective", cause, file = position + 1);
+        let add_finding = |cause: Detail| {
+            // `cause` stays text, because the frozen wording includes it and has no lines for the readers' messages.
+            let mut detail = detail!("scan-file-defective", cause = cause.to_string(), file = position + 1);
+            if cause.as_verbatim().is_none() {
+                detail = detail.with("typed_cause", Value::Detail(cause));
+            }
             self.findings
                 .push(Finding::typed(FindingCode::ScanUnreadable, field, detail))
         };
-        result.map_err(|error| error.to_string()).map_err(add_finding).ok()
+        result.map_err(add_finding).ok()
     }
 
-    fn decode_image(&self, position: usize, bytes: &[u8]) -> Result<Image, String> {
+    fn decode_image(&self, position: usize, bytes: &[u8]) -> Result<Image, Detail> {
         let (mut scan, low) =
-            read_energies(bytes, self.setup.low_endpoint_kev, Scan::salvage).map_err(|error| error.to_string())?;
+            read_energies(bytes, self.setup.low_endpoint_kev, Scan::salvage).map_err(|error| error.to_detail())?;
         let outlines = OutlineCache::default();
         let describe_error = |error: ScanError| {
             scan.defect
                 .as_ref()
-                .map_or_else(|| error.to_string(), Defect::to_string)
+                .map_or_else(|| error.to_detail(), Defect::to_detail)
         };
         let pitch = scan
             .usable_pitch(&self.geometry(""), &outlines)
@@ -200,13 +210,13 @@ impl Originals {
         })
     }
 
-    fn attach_low_energy_image(&mut self, position: usize, bytes: &[u8]) -> Result<(), String> {
+    fn attach_low_energy_image(&mut self, position: usize, bytes: &[u8]) -> Result<(), Detail> {
         if self.setup.low_endpoint_kev.is_none() {
-            return Err("the energy of the low beam is not configured; set energies_mev for this scanner".to_owned());
+            return Err(detail!("image-low-energy-unconfigured"));
         }
-        let low = Scan::read(bytes).map_err(|error| error.to_string())?;
+        let low = Scan::read(bytes).map_err(|error| error.to_detail())?;
         if let Some(defect) = &low.defect {
-            return Err(defect.to_string());
+            return Err(defect.to_detail());
         }
         match self.images.first_mut() {
             // Do not attach it to a defective image. Materials are identified from the ratio between the two energies,
@@ -221,7 +231,7 @@ impl Originals {
                 *slot = Some(low);
                 files.push(position);
             }
-            _ => return Err("the low-energy image has no high-energy image of the same size".to_owned()),
+            _ => return Err(detail!("image-low-energy-unpaired")),
         }
         Ok(())
     }

@@ -20,6 +20,8 @@ use std::ops::Range;
 
 use portcullis_detectors::Trajectory;
 use portcullis_detectors::radiography::ENDPOINTS_KEV;
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::finding::Finding;
 use portcullis_domain::id::Digest;
 use portcullis_domain::reading::{
@@ -55,53 +57,71 @@ const AIR_BRIGHTNESS_RATIO_MIN: f64 = 0.93;
 
 /// An error converting an image file to strips.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{}", self.to_detail())]
 #[non_exhaustive]
 pub enum ScanError {
     /// The file is not in a supported image format.
-    #[error("the file is {}; provide a TIFF, PNG, JPEG or PGM image", .0.unwrap_or("of an unknown type"))]
     OtherType(Option<&'static str>),
     /// The file cannot be decoded.
-    #[error("the image cannot be decoded ({0}); export it again as 8-bit or 16-bit greyscale")]
     Damaged(String),
     /// The file exceeds the size or pixel limit.
-    #[error("the image is larger than {PIXELS_MAX} pixels or {BYTES_MAX} bytes; export it at a lower resolution")]
     TooLarge,
     /// The width or height is out of range.
-    #[error("the image has {0} x {1} pixels; export the scan with {SIDE_PIXELS_RANGE:?} pixels along each side")]
     Size(u32, u32),
     /// The file has multiple pages or frames, or another image is appended to it.
-    #[error("the file has more than one page, frame or image; export each scan as a file of its own")]
     SeveralImages,
     /// The image is in false colour.
-    #[error(
-        "the image is in false colour, which does not show transmission, or has a coloured bar; export the scan alone, as greyscale"
-    )]
     FalseColour,
     /// The air is dark, so the image is inverted or blank.
-    #[error(
-        "the image is inverted or blank: the air above the vehicle is dark; export it with air as white, and without caption bars"
-    )]
     Inverted,
     /// No container was found, so the pixel size cannot be derived.
-    #[error(
-        "no container was found in the image, so its pixel size is unknown; provide a side view without caption \
-         bars or borders, or specify the pixel size"
-    )]
     NoContainer,
     /// The pixel size cannot be derived from an image that the container fills from edge to edge.
-    #[error(
-        "an end of the container is outside the image, so its pixel size is unknown; provide the whole scan, or \
-         specify the pixel size"
-    )]
     Cropped,
     /// The specified geometry is invalid.
-    #[error("{field} is invalid: {why}")]
     Geometry {
         /// The field of [`Geometry`].
         field: &'static str,
         /// Describes the problem and the valid values.
         why: String,
     },
+}
+
+impl ScanError {
+    pub(crate) fn to_detail(&self) -> Detail {
+        match self {
+            Self::OtherType(None) => detail!("image-type-unknown"),
+            Self::OtherType(Some(file_type)) => detail!("image-type-unsupported", file_type),
+            Self::Damaged(cause) => match own_damage(cause) {
+                Some(cause) => detail!("image-undecodable", cause),
+                None => detail!("image-undecodable", cause),
+            },
+            Self::TooLarge => detail!("image-too-large", pixels = PIXELS_MAX, bytes = BYTES_MAX),
+            Self::Size(width, height) => {
+                let (min, max) = SIDE_PIXELS_RANGE.into_inner();
+                detail!("image-size-unsupported", width, height, min, max)
+            }
+            Self::SeveralImages => detail!("image-several-in-file"),
+            Self::FalseColour => detail!("image-false-colour"),
+            Self::Inverted => detail!("image-inverted"),
+            Self::NoContainer => detail!("image-scale-without-container"),
+            Self::Cropped => detail!("image-scale-cropped"),
+            Self::Geometry { field, why } => detail!("image-geometry-invalid", field, cause = why),
+        }
+    }
+}
+
+/// Returns the detail behind the text of a [`ScanError::Damaged`], or `None` if a decoder library wrote the text.
+fn own_damage(cause: &str) -> Option<Detail> {
+    let known = [
+        detail!("image-damage-rows"),
+        detail!("image-damage-jpeg-format"),
+        detail!("image-damage-jpeg-truncated"),
+        detail!("image-damage-jpeg-corrupt"),
+        detail!("image-damage-jpeg-zeroed"),
+        detail!("image-damage-tiff-zeroed"),
+    ];
+    known.into_iter().find(|damage| damage.to_string() == cause)
 }
 
 /// Optional metadata about a scan. Missing values are derived from the image.
@@ -209,7 +229,7 @@ impl Scan {
             let is_unwritten = |gap: &Range<usize>| gap.end == scan.height as usize && gap.start < gap.end / 5;
             return Err(match scan.defect {
                 Some(Defect::Damaged(error)) => error,
-                _ if gaps.iter().any(is_unwritten) => ScanError::Damaged("most of its rows have no data".to_owned()),
+                _ if gaps.iter().any(is_unwritten) => ScanError::Damaged(detail!("image-damage-rows").to_string()),
                 _ => ScanError::Inverted,
             });
         }

@@ -3,6 +3,8 @@
 
 use std::collections::BTreeSet;
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::{Detail, Value};
 use portcullis_domain::scan::FileKind;
 use portcullis_domain::text_file;
 
@@ -26,6 +28,14 @@ pub struct Upload {
 /// Fails with a message for the user if a file is unreadable or missing, or if the container numbers are missing or
 /// contradictory.
 pub fn read(files: &[(&str, &[u8])], entered_numbers: &str, time_zone: &str) -> Result<Upload, String> {
+    read_typed(files, entered_numbers, time_zone).map_err(|error| error.to_string())
+}
+
+/// Like [`read`], with an error that can be translated.
+///
+/// # Errors
+/// Fails like [`read`]. The message about an unreadable record or mapping is verbatim.
+pub fn read_typed(files: &[(&str, &[u8])], entered_numbers: &str, time_zone: &str) -> Result<Upload, Detail> {
     let mut kinds = Vec::from_iter(files.iter().map(|(name, _)| kind_from_extension(name)));
     let mut record = find_record(files, &mut kinds, time_zone)?;
     let mut classified: Vec<(usize, FileKind)> = Vec::new();
@@ -35,7 +45,7 @@ pub fn read(files: &[(&str, &[u8])], entered_numbers: &str, time_zone: &str) -> 
             Some(index) if classified.iter().all(|(seen, _)| *seen != index) => {
                 classified.push((index, if *kind == FileKind::Record { kinds[index] } else { *kind }));
             }
-            None if kind.is_interpreted() => return Err(format!("the record names {file_name}; choose that file too")),
+            None if kind.is_interpreted() => return Err(detail!("upload-scan-file-missing", name = file_name)),
             _ => {}
         }
     }
@@ -66,7 +76,8 @@ pub fn read(files: &[(&str, &[u8])], entered_numbers: &str, time_zone: &str) -> 
         let (name, content) = files[*index];
         match *kind {
             FileKind::Image | FileKind::LowEnergyImage => {
-                dimensions(content).map_err(|error| format!("{name}: {error}"))?;
+                dimensions(content)
+                    .map_err(|error| detail!("upload-scan-file-unusable", name, cause = error.to_detail()))?;
             }
             FileKind::Portal => record.captured_at_ms = record.captured_at_ms.or_else(|| portal_start_ms(content)),
             _ => {}
@@ -75,9 +86,9 @@ pub fn read(files: &[(&str, &[u8])], entered_numbers: &str, time_zone: &str) -> 
             .extend(Some(container_numbers_in(name)).filter(|numbers| kind.is_interpreted() && !numbers.is_empty()));
     }
     if record.measurements.is_empty() && !classified.iter().any(|(_, kind)| kind.is_interpreted()) {
-        return Err("there is no X-ray image or N42 record; choose a JPEG, PNG, TIFF, PGM or N42 file".to_owned());
+        return Err(detail!("upload-scan-without-data"));
     } else if file_name_numbers.len() > 1 {
-        return Err("the file names have different container numbers; upload one vehicle at a time".to_owned());
+        return Err(detail!("upload-scan-numbers-differ"));
     }
     record.containers = choose_numbers(&record, entered_numbers, file_name_numbers.pop_first())?;
     Ok(Upload {
@@ -88,32 +99,30 @@ pub fn read(files: &[(&str, &[u8])], entered_numbers: &str, time_zone: &str) -> 
 
 /// Parses the upload's record, or returns an empty record if there is none. If a file with a record's extension turns
 /// out to be an N42 file, corrects its entry in `kinds`.
-fn find_record(files: &[(&str, &[u8])], kinds: &mut [FileKind], time_zone: &str) -> Result<Record, String> {
+fn find_record(files: &[(&str, &[u8])], kinds: &mut [FileKind], time_zone: &str) -> Result<Record, Detail> {
     let mapping = match files.iter().find(|(name, _)| glob_matches("*.toml", name)) {
         Some((name, content)) => {
-            let text = text_file::decode(content).map_err(|error| format!("{name}: {error}"))?;
-            Mapping::parse(&text).map_err(|error| format!("{name}: {error}"))?
+            let text = text_file::decode(content).map_err(|error| Detail::verbatim(format!("{name}: {error}")))?;
+            Mapping::parse(&text).map_err(|error| Detail::verbatim(format!("{name}: {error}")))?
         }
         None => Mapping::default(),
     };
-    let mapping = mapping.or_time_zone(time_zone)?;
+    let mapping = mapping.or_time_zone(time_zone).map_err(Detail::verbatim)?;
     let (mut found, mut unknown_layout_file) = (None, None);
     for ((name, content), kind) in files.iter().zip(kinds) {
         if !glob_matches("*.xml", name) && !glob_matches("*.json", name) {
             continue;
         }
         match Record::read(content, Some(&mapping)) {
-            Ok(_) if found.is_some() => return Err(format!("{name} is a second record; upload one vehicle at a time")),
+            Ok(_) if found.is_some() => return Err(detail!("upload-scan-second-record", name)),
             Ok(record) => found = Some(record),
             Err(RecordError::N42) => *kind = FileKind::Portal,
             Err(RecordError::UnknownLayout) => unknown_layout_file = Some(name),
-            Err(error) => return Err(format!("{name}: {error}; export it again")),
+            Err(error) => return Err(Detail::verbatim(format!("{name}: {error}; export it again"))),
         }
     }
     match (found, unknown_layout_file) {
-        (None, Some(name)) => Err(format!(
-            "{name} has an unknown layout; choose the scanner's mapping file too"
-        )),
+        (None, Some(name)) => Err(detail!("upload-scan-layout-unknown", name)),
         (found, _) => Ok(found.unwrap_or_default()),
     }
 }
@@ -122,27 +131,25 @@ fn choose_numbers(
     record: &Record,
     entered_text: &str,
     file_name_numbers: Option<Vec<String>>,
-) -> Result<Vec<String>, String> {
+) -> Result<Vec<String>, Detail> {
     let (entered, recorded) = (
         container_numbers_in(entered_text),
         container_numbers_in(&record.containers.join(",")),
     );
     if entered_text.chars().filter(|c| c.is_alphanumeric()).count() != entered.concat().len() {
-        Err("a typed container number is incomplete; write it like MSKU1234565".to_owned())
+        Err(detail!("upload-scan-number-incomplete"))
     } else if entered.is_empty() {
         let from_record = Some(record.containers.clone()).filter(|numbers| !numbers.is_empty());
         from_record
             .or(file_name_numbers)
-            .ok_or_else(|| "no record or file name has a container number; type it".to_owned())
+            .ok_or_else(|| detail!("upload-scan-number-missing"))
     } else if record.has_missing_or_invalid_number() && entered.len() >= record.containers.len() {
         Ok(entered)
     } else if BTreeSet::from_iter(&entered) == BTreeSet::from_iter(&recorded) {
         Ok(record.containers.clone())
     } else {
-        Err(format!(
-            "the record is of {}; check the files and the typed number",
-            record.containers.join(" and ")
-        ))
+        let containers = Value::list(" and ", &record.containers);
+        Err(detail!("upload-scan-number-contradicted", containers))
     }
 }
 

@@ -18,6 +18,7 @@ pub fn translate_detail(tag: &str, detail: &pb::Detail) -> Option<String> {
 /// Renders a detail in the user's language. Returns `None` if the message of the detail or of a nested one is missing.
 /// The English folder has none, because the node sends English as text.
 pub(crate) fn translate(detail: &pb::Detail) -> Option<String> {
+    let detail = typed_cause(detail).unwrap_or(detail);
     let mut args = FluentArgs::new();
     for pb::DetailArgument { name, value } in &detail.arguments {
         match value.as_ref()?.kind.as_ref()? {
@@ -50,6 +51,28 @@ fn nested_detail(argument: &pb::DetailArgument) -> Option<&pb::Detail> {
         Kind::Detail(detail) => Some(detail),
         _ => None,
     }
+}
+
+/// Returns the typed form of a message that consists only of a `cause` text.
+fn typed_cause(detail: &pb::Detail) -> Option<&pb::Detail> {
+    nested_detail(
+        detail
+            .arguments
+            .iter()
+            .find(|argument| argument.name == "typed_cause")?,
+    )
+}
+
+/// Returns the English text that a translation of this detail still contains, such as a decoder's error.
+pub(crate) fn english_part(detail: &pb::Detail) -> Option<&str> {
+    let mut arguments = typed_cause(detail).unwrap_or(detail).arguments.iter();
+    arguments.find_map(
+        |argument| match (argument.name.as_str(), argument.value.as_ref()?.kind.as_ref()?) {
+            ("cause" | "file_type", Kind::Text(text)) if !text.is_empty() => Some(text.as_str()),
+            (_, Kind::Detail(nested)) => english_part(nested),
+            _ => None,
+        },
+    )
 }
 
 fn refusal_facts(status: &Status) -> Option<pb::Detail> {
@@ -169,6 +192,27 @@ mod tests {
         );
         assert_eq!(translate(&known), None);
         assert_eq!(in_german(|| translate(&radiation("unknown"))), None);
+    }
+
+    #[test]
+    fn a_finding_quotes_only_its_english_part() {
+        let render = |facts| {
+            let finding = pb::Finding {
+                detail: "bad chunk".to_owned(),
+                facts,
+                ..Default::default()
+            };
+            in_german(|| crate::verdict::finding(&finding)).into_string()
+        };
+        let text = |text: &str| ("cause", Kind::Text(text.to_owned()));
+        let typed = (
+            "typed_cause",
+            Kind::Detail(facts("image-undecodable", [text("bad chunk")])),
+        );
+        let quotation = r#"<code lang="en">bad chunk</code>"#;
+        let german = render(Some(facts("scan-file-defective", [text("English"), typed])));
+        assert!(german.contains(&format!("dekodieren ({quotation})")), "{german}");
+        assert!(render(None).contains(quotation));
     }
 
     #[test]

@@ -11,6 +11,7 @@ use crate::formatting::{
     capitalize, chart_name, family_display_name, format_number, format_one_decimal, localize_decimal_point,
     lowercase_mid_sentence, source_display_name, stage_description, summarize_finds,
 };
+use crate::frame::quoted;
 use crate::inspection::is_blocked_only_by_freeze;
 use crate::language::{language, say, translate_code, untranslated_tag};
 
@@ -350,18 +351,28 @@ pub(crate) fn next_step(case: &pb::Inspection) -> Option<String> {
 pub(crate) fn finding(finding: &pb::Finding) -> Markup {
     let meaning = translate_code("finding", &finding.code, "");
     let english_lang_tag = untranslated_tag();
-    let translated = crate::detail::translate_finding(finding);
     let show_field = matches!(finding.code.as_str(), "NQR_LINE_FOUND" | "ALGORITHM_SCORED");
     html! {
         @match meaning { Some(meaning) => (meaning), None => span lang=[english_lang_tag] { (finding.meaning) } }
         @let detail = html! {
-            span.m lang=[english_lang_tag.filter(|_| translated.is_none())] {
-                @if show_field { (finding.field) ": " }
-                    (translated.as_ref().unwrap_or(&finding.detail).replace(" dB", &format!(" {}", say!("unit-points"))))
-            }
+            span.m { @if show_field { (finding.field) ": " } (finding_detail(finding)) }
         };
         @if crate::detail::is_technical(finding) && !show_field { " " details { summary { (say!("show-figures")) } " " (detail) } }
         @else if !finding.detail.is_empty() { " " (detail) }
+    }
+}
+
+/// Renders a finding's detail. On a page in another language, English text is shown as a quotation.
+fn finding_detail(finding: &pb::Finding) -> Markup {
+    let in_points = |text: &str| text.replace(" dB", &format!(" {}", say!("unit-points")));
+    let Some(translated) = crate::detail::translate_finding(finding) else {
+        let text = in_points(&finding.detail);
+        return html! { @if untranslated_tag().is_some() { (quoted(&text)) } @else { (text) } };
+    };
+    let english = finding.facts.as_ref().and_then(crate::detail::english_part);
+    match english.and_then(|english| Some((english, translated.split_once(english)?))) {
+        Some((english, (before, after))) => html! { (in_points(before)) (quoted(english)) (in_points(after)) },
+        None => html! { (in_points(&translated)) },
     }
 }
 

@@ -7,6 +7,7 @@ use std::ops::Range;
 use flate2::read::{MultiGzDecoder, ZlibDecoder};
 use image::{ColorType, DynamicImage, ImageBuffer, ImageDecoder, ImageError, ImageFormat, ImageReader, Limits};
 use portcullis_detectors::file_type;
+use portcullis_domain::detail;
 use portcullis_domain::finding::Finding;
 
 use super::{BYTES_MAX, PIXELS_MAX, SIDE_PIXELS_RANGE, ScanError, jpeg, pages};
@@ -106,14 +107,12 @@ fn decode_strict(bytes: &[u8], findings: &mut Vec<Finding>) -> Result<DynamicIma
         let (size, colour) = (decoder.dimensions(), decoder.color_type());
         drop(decoder);
         from_samples(size, colour, jpeg::decode(bytes, colour)?)
-            .ok_or_else(|| ScanError::Damaged("the JPEG file has an unsupported sample format".to_owned()))?
+            .ok_or_else(|| ScanError::Damaged(detail!("image-damage-jpeg-format").to_string()))?
     } else {
         DynamicImage::from_decoder(decoder).map_err(to_scan_error)?
     };
     if has_zeroed_tiff_chunk(bytes) {
-        return Err(ScanError::Damaged(
-            "the TIFF file is partly overwritten with zeros".to_owned(),
-        ));
+        return Err(ScanError::Damaged(detail!("image-damage-tiff-zeroed").to_string()));
     }
     findings.extend(pages::check_extra_content(bytes, format, cursor.position() as usize)?);
     image.apply_orientation(orientation);

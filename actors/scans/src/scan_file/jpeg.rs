@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 use std::ops::Range;
 
 use image::ColorType;
+use portcullis_domain::detail;
 use zune_jpeg::JpegDecoder;
 use zune_jpeg::errors::DecodeErrors;
 use zune_jpeg::zune_core::bytestream::ZCursor;
@@ -117,12 +118,12 @@ pub(super) fn is_fully_written(bytes: &[u8]) -> bool {
 
 /// Decodes to the same samples as the `image` crate, but fails if the data is incomplete or corrupt.
 pub(super) fn decode(bytes: &[u8], colour: ColorType) -> Result<Vec<u8>, ScanError> {
-    let damaged = |state: &str| ScanError::Damaged(format!("the JPEG file is {state}"));
+    let corrupt = || ScanError::Damaged(detail!("image-damage-jpeg-corrupt").to_string());
     let layout = Layout::parse(bytes);
     if layout.end.is_none() || layout.unfinished_coefficients != 0 {
-        return Err(damaged("truncated"));
+        return Err(ScanError::Damaged(detail!("image-damage-jpeg-truncated").to_string()));
     }
-    let samples = decode_samples(bytes, colour).map_err(|_| damaged("truncated or corrupt"))?;
+    let samples = decode_samples(bytes, colour).map_err(|_| corrupt())?;
     let decodes_identically = |changed: &[u8]| decode_samples(changed, colour).is_ok_and(|other| other == samples);
     // Even in strict mode, the decoder accepts a progressive pass that ends early, by padding it. To detect that,
     // append filler to every pass. The image changes only if a pass was short of data.
@@ -137,7 +138,7 @@ pub(super) fn decode(bytes: &[u8], colour: ColorType) -> Result<Vec<u8>, ScanErr
             extended.splice(pass.data.end - fill_bytes..pass.data.end, FILLERS[0].iter().copied());
         }
         if !decodes_identically(&extended) {
-            return Err(damaged("truncated or corrupt"));
+            return Err(corrupt());
         }
     }
     // A run of zeros can be a valid encoding of blank blocks. But if the zeros overwrote other data, the decoder
@@ -156,7 +157,7 @@ pub(super) fn decode(bytes: &[u8], colour: ColorType) -> Result<Vec<u8>, ScanErr
         let is_ignored =
             |filler: &[u8]| decodes_identically(&[&bytes[..tail.start], filler, &bytes[tail.end..]].concat());
         if is_ignored(&[]) && FILLERS.into_iter().all(is_ignored) {
-            return Err(damaged("partly overwritten with zeros"));
+            return Err(ScanError::Damaged(detail!("image-damage-jpeg-zeroed").to_string()));
         }
     }
     Ok(samples)

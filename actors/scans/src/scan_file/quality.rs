@@ -5,6 +5,9 @@
 
 use std::ops::Range;
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
+
 use super::gaps::{covered_share, is_air};
 use super::{Scan, ScanError};
 
@@ -29,32 +32,31 @@ const SAMPLES_MIN: usize = 100_000;
 
 /// A defect that could hide a threat. Positions are in file coordinates.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{}", self.to_detail())]
 pub(crate) enum Defect {
-    #[error(transparent)]
     Damaged(ScanError),
-    #[error("the image is incomplete: rows {} to {} have no data; copy or export it again", .0.start, .0.end - 1)]
     MissingRows(Range<usize>),
-    #[error("the image is incomplete: columns {} to {} have no data; export it again, or repeat the scan", .0.start, .0.end - 1)]
     MissingColumns(Range<usize>),
-    #[error(
-        "a black rectangle at column {0}, row {1} covers a part of the vehicle; export the scan again, without marks"
-    )]
     MissingTile(usize, usize),
-    #[error(
-        "the image is too pale to show dense objects: its darkest parts are at {percent} % of the air's level; export the full \
-         grey range, with black as 0"
-    )]
     Pale { black: u16, percent: u32 },
-    #[error(
-        "the image has too few grey levels to show dense objects; export the full grey range, without contrast adjustments"
-    )]
     Coarse,
-    #[error(
-        "the image is overexposed: the container is as white as the air; export the full grey range, without contrast adjustments"
-    )]
     Overexposed,
-    #[error("the image ends above the container's floor; export the whole scan, with the chassis")]
     MissingFloor,
+}
+
+impl Defect {
+    pub(crate) fn to_detail(&self) -> Detail {
+        match self {
+            Self::Damaged(error) => error.to_detail(),
+            Self::MissingRows(rows) => detail!("image-rows-missing", first = rows.start, last = rows.end - 1),
+            Self::MissingColumns(gap) => detail!("image-columns-missing", first = gap.start, last = gap.end - 1),
+            Self::MissingTile(column, row) => detail!("image-tile-missing", column, row),
+            Self::Pale { percent, .. } => detail!("image-pale", percent),
+            Self::Coarse => detail!("image-coarse"),
+            Self::Overexposed => detail!("image-overexposed"),
+            Self::MissingFloor => detail!("image-floor-missing"),
+        }
+    }
 }
 
 impl Scan {

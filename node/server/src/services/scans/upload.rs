@@ -3,14 +3,15 @@
 use bytes::Bytes;
 use portcullis_actors::block_in_place;
 use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::id::Digest;
 use portcullis_domain::outcome::RefusalReason;
 use portcullis_domain::scan::FILES_MAX;
 use portcullis_domain::version::Rule;
 use portcullis_proto::v1 as pb;
 use portcullis_scans::upload::{self, Upload};
-use portcullis_wire::InvalidField;
 use portcullis_wire::scan::{FILE_BYTES_MAX, REMARKS_MAX, encode_file_kind};
+use portcullis_wire::{InvalidField, status};
 use prost::Message as _;
 use tonic::Status;
 
@@ -38,7 +39,7 @@ impl Scans {
         }
         let record = {
             let _slot = self.decode_slots.acquire().await;
-            block_in_place(|| build_record(&request, &self.core.config.time_zone)).map_err(unusable_upload)?
+            block_in_place(|| build_record(&request, &self.core.config.time_zone))?
         };
         let captured_at_ms = record.captured_at_ms;
         let request = pb::SubmitScanRequest {
@@ -56,23 +57,19 @@ impl Scans {
     }
 }
 
-fn build_record(request: &pb::UploadScanRequest, time_zone: &str) -> Result<pb::ScanRecord, InvalidField> {
+fn build_record(request: &pb::UploadScanRequest, time_zone: &str) -> Result<pb::ScanRecord, Status> {
+    let refuse = |facts: Detail| match facts.as_verbatim() {
+        Some(text) => unusable_upload(InvalidField::new("files", text)),
+        None => status::invalid_typed("files", &facts),
+    };
     if request.files.len() > FILES_MAX {
-        return Err(InvalidField::new(
-            "files",
-            format!("a scan has at most {FILES_MAX} files"),
-        ));
+        return Err(refuse(detail!("upload-scan-too-many-files", limit = FILES_MAX)));
     } else if let Some(file) = request.files.iter().find(|file| file.content.len() > FILE_BYTES_MAX) {
-        let detail = format!(
-            "{:.100} has more than {} MiB; compress it, or leave it out",
-            file.name,
-            FILE_BYTES_MAX >> 20
-        );
-        return Err(InvalidField::new("files", detail));
+        let (name, mib) = (format!("{:.100}", file.name), FILE_BYTES_MAX >> 20);
+        return Err(refuse(detail!("upload-scan-file-too-large", name, mib)));
     }
     let named_files = Vec::from_iter(request.files.iter().map(|file| (file.name.as_str(), &file.content[..])));
-    let Upload { record, files } = upload::read(&named_files, &request.containers, time_zone)
-        .map_err(|detail| InvalidField::new("files", detail))?;
+    let Upload { record, files } = upload::read_typed(&named_files, &request.containers, time_zone).map_err(refuse)?;
     let file = |name: &str, kind, content: Bytes| pb::ScanFile {
         name: name.to_owned(),
         kind: encode_file_kind(kind).into(),
@@ -88,10 +85,8 @@ fn build_record(request: &pb::UploadScanRequest, time_zone: &str) -> Result<pb::
         .map(|measurement| file(measurement.name, measurement.kind, measurement.content.into()));
     let remarks = |all: Vec<String>| Vec::from_iter(all.into_iter().take(REMARKS_MAX));
     let missing_time_error = || {
-        InvalidField::new(
-            "captured_at_ms",
-            "the files do not say when the scan was made; enter that time",
-        )
+        let reason = "the files do not say when the scan was made; enter that time";
+        unusable_upload(InvalidField::new("captured_at_ms", reason))
     };
     let mut submitted = pb::ScanRecord {
         scanner: request.scanner.clone(),
