@@ -1,6 +1,7 @@
 //! Translates typed details. The message for an id has the key `detail-ID`, and the same argument names.
 
 mod legacy;
+mod model_terms;
 
 use fluent_bundle::FluentArgs;
 use portcullis_proto::v1 as pb;
@@ -24,6 +25,9 @@ pub(crate) fn translate(detail: &pb::Detail) -> Option<String> {
         match value.as_ref()?.kind.as_ref()? {
             // Fluent selects the singular only for a number. Others are passed as text, to keep their sign and precision.
             Kind::Number(number) if number == "1" => args.set(name.as_str(), 1),
+            Kind::Text(terms) if model_terms::is_term_argument(&detail.id, name) => {
+                args.set(name.as_str(), model_terms::translate_terms(terms));
+            }
             kind => args.set(name.as_str(), translate_value(kind)?),
         }
     }
@@ -213,6 +217,18 @@ mod tests {
         let german = render(Some(facts("scan-file-defective", [text("English"), typed])));
         assert!(german.contains(&format!("dekodieren ({quotation})")), "{german}");
         assert!(render(None).contains(quotation));
+    }
+
+    #[test]
+    fn translates_known_names_in_a_model_explanation() {
+        let factor = facts(
+            "factor-past-finds",
+            [("key", Kind::Text("HS code + origin + x".to_owned()))],
+        );
+        assert_eq!(
+            in_german(|| translate(&factor)).unwrap(),
+            "HS-Code + Ursprung + x: frühere Funde"
+        );
     }
 
     #[test]

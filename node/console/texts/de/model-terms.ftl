@@ -1,0 +1,23 @@
+# Model-translated.
+model-term-office = Zollstelle
+model-term-process-type = Verfahrensart
+model-term-import-type = Einfuhrart
+model-term-import-use = Verwendungszweck
+model-term-payment-type = Zahlungsart
+model-term-transport-mode = Verkehrszweig
+model-term-declarant = Anmelder
+model-term-importer = Einführer
+model-term-seller = Verkäufer
+model-term-courier = Kurierdienst
+model-term-hs-code = HS-Code
+model-term-hs-heading = HS-Position
+model-term-hs-chapter = HS-Kapitel
+model-term-departure = Versendungsland
+model-term-origin = Ursprung
+model-term-tax-type = Abgabenart
+model-term-origin-mark = Ursprungskennzeichnung
+model-term-nuclear-unshielded = Kernmaterial ohne Blei
+model-term-nuclear-shielded = Kernmaterial in Blei
+model-term-goods-added = nicht angemeldete Waren neben den angemeldeten
+model-term-goods-exchanged = ausgetauschte Waren gleicher Masse
+model-term-other-container = ein anderer Container

@@ -1,0 +1,23 @@
+# Names in the explanations of models.
+model-term-office = office
+model-term-process-type = process type
+model-term-import-type = import type
+model-term-import-use = import use
+model-term-payment-type = payment type
+model-term-transport-mode = transport mode
+model-term-declarant = declarant
+model-term-importer = importer
+model-term-seller = seller
+model-term-courier = courier
+model-term-hs-code = HS code
+model-term-hs-heading = HS heading
+model-term-hs-chapter = HS chapter
+model-term-departure = departure
+model-term-origin = origin
+model-term-tax-type = tax type
+model-term-origin-mark = origin mark
+model-term-nuclear-unshielded = nuclear material without lead
+model-term-nuclear-shielded = nuclear material in lead
+model-term-goods-added = undeclared goods beside the declared
+model-term-goods-exchanged = exchanged goods of equal mass
+model-term-other-container = another container

@@ -1,0 +1,23 @@
+# Model-translated.
+model-term-office = aduana
+model-term-process-type = tipo de procedimiento
+model-term-import-type = tipo de importación
+model-term-import-use = uso previsto
+model-term-payment-type = forma de pago
+model-term-transport-mode = modo de transporte
+model-term-declarant = declarante
+model-term-importer = importador
+model-term-seller = vendedor
+model-term-courier = empresa de mensajería
+model-term-hs-code = código del SA
+model-term-hs-heading = partida del SA
+model-term-hs-chapter = capítulo del SA
+model-term-departure = procedencia
+model-term-origin = origen
+model-term-tax-type = tipo de tributo
+model-term-origin-mark = marcado de origen
+model-term-nuclear-unshielded = material nuclear sin plomo
+model-term-nuclear-shielded = material nuclear en plomo
+model-term-goods-added = mercancías no declaradas junto a las declaradas
+model-term-goods-exchanged = mercancías sustituidas de igual peso
+model-term-other-container = otro contenedor

@@ -1,0 +1,23 @@
+# Model-translated.
+model-term-office = bureau
+model-term-process-type = type de procédure
+model-term-import-type = type d’importation
+model-term-import-use = usage prévu
+model-term-payment-type = mode de paiement
+model-term-transport-mode = mode de transport
+model-term-declarant = déclarant
+model-term-importer = importateur
+model-term-seller = vendeur
+model-term-courier = transporteur express
+model-term-hs-code = code SH
+model-term-hs-heading = position SH
+model-term-hs-chapter = chapitre SH
+model-term-departure = provenance
+model-term-origin = origine
+model-term-tax-type = type de taxe
+model-term-origin-mark = marquage d’origine
+model-term-nuclear-unshielded = matières nucléaires sans plomb
+model-term-nuclear-shielded = matières nucléaires sous plomb
+model-term-goods-added = marchandises non déclarées à côté des déclarées
+model-term-goods-exchanged = marchandises substituées de même masse
+model-term-other-container = un autre conteneur
