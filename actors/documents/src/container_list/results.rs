@@ -355,6 +355,8 @@ mod tests {
         for catalogue in [
             include_str!("../../../../node/console/texts/en/pilot.ftl"),
             include_str!("../../../../node/console/texts/de/pilot.ftl"),
+            include_str!("../../../../node/console/texts/es/pilot.ftl"),
+            include_str!("../../../../node/console/texts/fr/pilot.ftl"),
         ] {
             let label = |id: &str| {
                 catalogue

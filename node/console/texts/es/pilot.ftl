@@ -38,7 +38,7 @@ pilot-recorded = { $count ->
    *[other] Se registraron { $count } resultados.
 }
 pilot-file = Lista de resultados (CSV o Excel)
-pilot-file-means = Columnas, en inglés: Container; Result, con released (levante), stopped (detenido) o found (hallazgo); y, para los contenedores que vinieron más de una vez, Date (fecha del escaneo). Máximo 1000 filas y 1 MiB.
+pilot-file-means = Columnas: Contenedor, Resultado (levante, detenido o hallazgo) y, para los contenedores que vinieron más de una vez, la Fecha del escaneo. Máximo 1000 filas y 1 MiB.
 pilot-file-too-large = El archivo supera 1 MiB. Divídalo.
 pilot-file-too-slow = La subida tardó demasiado. Inténtelo de nuevo.
 pilot-file-missing = La lista está vacía o no llegó completa. Súbala de nuevo.

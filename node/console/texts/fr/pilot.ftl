@@ -39,7 +39,7 @@ pilot-recorded = { $count ->
    *[other] { $count } résultats ont été enregistrés.
 }
 pilot-file = Liste des résultats (CSV ou Excel)
-pilot-file-means = Colonnes, en anglais : Container, Result (released pour une mainlevée, stopped pour un arrêt, found pour une découverte) et, pour les conteneurs venus plusieurs fois, Date (celle du scan). Au plus 1 000 lignes et 1 Mio.
+pilot-file-means = Colonnes : Conteneur, Résultat (mainlevée, arrêté ou découverte) et, pour les conteneurs venus plusieurs fois, la Date du scan. Au plus 1 000 lignes et 1 Mio.
 pilot-file-too-large = Le fichier dépasse 1 Mio. Scindez-le.
 pilot-file-too-slow = Le téléversement a pris trop de temps. Réessayez.
 pilot-file-missing = La liste est vide ou n’est pas arrivée en entier. Téléversez-la à nouveau.
