@@ -479,6 +479,16 @@ mod tests {
     }
 
     #[test]
+    fn every_other_language_names_every_kind_of_event() {
+        for tag in Language::all().map(Language::code).filter(|tag| *tag != "en") {
+            let own = message_variables(&fluent_source(tag));
+            let kinds = portcullis_proto::EVENT_KINDS.iter();
+            let missing = Vec::from_iter(kinds.filter(|kind| !own.contains_key(&format!("event-{kind}"))));
+            assert!(missing.is_empty(), "{tag}: {missing:?}");
+        }
+    }
+
+    #[test]
     fn all_messages_exist_and_are_used() {
         let english = message_variables(&fluent_source("en"));
         let sources = files_under(concat!(env!("CARGO_MANIFEST_DIR"), "/src").into()).into_iter();
