@@ -22,6 +22,8 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use crate::decimal::{DecimalError, DecimalMark, ascii_digits, infer_mark, normalize_decimal};
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::text_file::TextDecodeError;
 use thiserror::Error;
 use unicode_normalization::UnicodeNormalization as _;
@@ -37,12 +39,12 @@ const SEPARATORS: [(u8, &str); 4] = [(b',', "commas"), (b';', "semicolons"), (b'
 
 /// An error from reading a table or locating its required columns.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
+#[error("{}", self.detail())]
 pub enum TableError {
     /// Not text in a supported encoding.
     #[error(transparent)]
     Text(#[from] TextDecodeError),
     /// There is no header.
-    #[error("there is no header with the columns {wanted}; the first line is {found:?}")]
     Header {
         /// Some of the required columns.
         wanted: String,
@@ -50,7 +52,6 @@ pub enum TableError {
         found: String,
     },
     /// Columns are missing.
-    #[error("line {line}: there is no column {missing}; the columns, separated by {separator}, are {found}")]
     Column {
         /// The header's 1-based line number.
         line: u64,
@@ -62,10 +63,8 @@ pub enum TableError {
         found: String,
     },
     /// A row cannot be split into cells.
-    #[error("{0}; check the quotes")]
     Quotes(String),
     /// A row's length differs from the header's.
-    #[error("line {line} has {found} values and the header has {wanted} columns; {hint}")]
     Length {
         /// The 1-based line number.
         line: u64,
@@ -77,11 +76,6 @@ pub enum TableError {
         hint: &'static str,
     },
     /// The table mixes decimal points and decimal commas.
-    #[error(
-        "line {}, column {:?}: {:?} has a decimal point, but {:?} in line {}, column {:?} has a decimal comma; \
-         use one decimal separator throughout",
-        .point.line, .point.column, .point.value, .comma.value, .comma.line, .comma.column
-    )]
     Marks {
         /// A number with a point.
         point: Box<CellLocation>,
@@ -89,13 +83,10 @@ pub enum TableError {
         comma: Box<CellLocation>,
     },
     /// A file of another type.
-    #[error("this is {0}, not a table; provide a CSV file or an Excel workbook (.xlsx)")]
     FileType(&'static str),
     /// A damaged workbook.
-    #[error("the Excel workbook cannot be read: {0}; save it again, or as CSV")]
     Workbook(String),
     /// The workbook exceeds a size limit.
-    #[error("the Excel workbook has more than {limit} {what}; save the table as CSV")]
     WorkbookSize {
         /// The quantity that exceeds the limit.
         what: &'static str,
@@ -103,7 +94,6 @@ pub enum TableError {
         limit: u64,
     },
     /// Columns are missing from the best-matching sheet.
-    #[error("sheet {sheet:?}, row {line}: there is no column {missing}; the columns are {found}")]
     SheetColumn {
         /// Name of the sheet, shortened.
         sheet: String,
@@ -115,15 +105,8 @@ pub enum TableError {
         found: String,
     },
     /// Two sheets both have the required columns.
-    #[error(
-        "the sheets {0:?} and {1:?} both have the columns, and only one table is read; remove one, even if it is hidden, or join them"
-    )]
     Sheets(String, String),
     /// The text is neither Unicode nor plausible in the office's code page.
-    #[error(
-        "line {line}: the file is not UTF-8 and does not look like {tried}; save it as UTF-8 or .xlsx, or name its code \
-         page, such as windows-1256, in the setting lists.code_page (for a dry run, --code-page)"
-    )]
     CodePage {
         /// The first line that is not UTF-8.
         line: usize,
@@ -131,7 +114,6 @@ pub enum TableError {
         tried: &'static str,
     },
     /// The table has too many rows or columns.
-    #[error("the list has more than {limit} {what}; split it")]
     Limit {
         /// The quantity that exceeds the limit.
         what: &'static str,
@@ -141,6 +123,67 @@ pub enum TableError {
 }
 
 impl TableError {
+    /// Returns the message in translatable form.
+    pub fn detail(&self) -> Detail {
+        match self {
+            Self::Text(error) => error.detail(),
+            Self::Header { wanted, found } => detail!("table-no-header", wanted, found = format!("{found:?}")),
+            Self::Column {
+                line,
+                missing,
+                separator,
+                found,
+            } => {
+                let separator = Detail::from_phrase(separator);
+                detail!("table-no-column", line, missing, separator, found)
+            }
+            Self::Quotes(quote) => detail!("table-quotes", quote),
+            Self::Length {
+                line,
+                found,
+                wanted,
+                hint,
+            } => detail!(
+                "table-row-length",
+                line,
+                found,
+                wanted,
+                hint = Detail::from_phrase(hint)
+            ),
+            Self::Marks { point, comma } => detail!(
+                "table-decimal-marks",
+                point = point.detail(),
+                comma = format!("{:?}", comma.value),
+                line = comma.line,
+                column = format!("{:?}", comma.column)
+            ),
+            Self::FileType(found) => detail!("table-file-type", found = Detail::from_phrase(found)),
+            Self::Workbook(quote) => detail!("table-workbook-damaged", quote),
+            Self::WorkbookSize { what, limit } => {
+                detail!("table-workbook-limit", limit, what = Detail::from_phrase(what))
+            }
+            Self::SheetColumn {
+                sheet,
+                line,
+                missing,
+                found,
+            } => detail!(
+                "table-sheet-no-column",
+                sheet = format!("{sheet:?}"),
+                line,
+                missing,
+                found
+            ),
+            Self::Sheets(first, second) => detail!(
+                "table-two-sheets",
+                first = format!("{first:?}"),
+                second = format!("{second:?}")
+            ),
+            Self::CodePage { line, tried } => detail!("table-code-page-unknown", line, tried),
+            Self::Limit { what, limit } => detail!("list-limit", limit, what = Detail::from_phrase(what)),
+        }
+    }
+
     fn check_limit(count: usize, limit: usize, what: &'static str) -> Result<(), Self> {
         (count <= limit).then_some(()).ok_or(Self::Limit { what, limit })
     }
@@ -149,8 +192,8 @@ impl TableError {
     /// separator.
     pub(crate) fn row_length_mismatch(line: u64, found: usize, expected: usize, suspect_decimal_comma: bool) -> Self {
         let hint = match suspect_decimal_comma {
-            true => "numbers with a decimal comma need semicolons between the columns, or quotes",
-            false => "check quotes and separators",
+            true => detail!("reader-phrase-decimal-comma").to_phrase(),
+            false => detail!("reader-phrase-check-separators").to_phrase(),
         };
         Self::Length {
             line,
@@ -170,6 +213,13 @@ pub struct CellLocation {
     pub column: String,
     /// The cell's content, truncated.
     pub value: String,
+}
+
+impl CellLocation {
+    pub(crate) fn detail(&self) -> Detail {
+        let (column, value) = (format!("{:?}", self.column), format!("{:?}", self.value));
+        detail!("table-cell", line = self.line, column, value)
+    }
 }
 
 /// A parsed table that has all required columns.

@@ -103,6 +103,21 @@ fn every_detail_has_a_sentence_and_supplies_its_arguments() {
         .filter(|id| !used.contains(id));
     // Reports look up keywords at run time.
     let unused = unused.filter(|id| !id.starts_with("report-keyword-") && !id.starts_with("commission-word-"));
+    // `Detail::from_phrase` finds a phrase by its text, so a reader must contain that text.
+    let readers =
+        ["documents", "edifact", "watchlist"].map(|name| sources(&root().join("actors").join(name).join("src")));
+    let readers = String::from_iter(
+        readers
+            .into_iter()
+            .flatten()
+            .map(|path| std::fs::read_to_string(path).unwrap()),
+    );
+    let phrases = std::fs::read_to_string(root().join("actors/domain/texts/en/problems.ftl")).unwrap();
+    let phrases = phrases.lines().filter_map(|line| line.split_once(" = "));
+    let phrases =
+        phrases.filter(|(id, text)| id.starts_with("reader-phrase-") && readers.contains(&format!("{text:?}")));
+    let phrases = BTreeSet::from_iter(phrases.map(|(id, _)| id));
+    let unused = unused.filter(|id| !phrases.contains(id.as_str()));
     problems.extend(unused.map(|id| format!("{id} is never used")));
     assert!(problems.is_empty(), "{problems:#?}");
 }

@@ -88,6 +88,22 @@ pub(crate) fn translate_refusal(status: &Status) -> Option<String> {
     translate(&refusal_facts(status)?)
 }
 
+/// Returns the `quote` argument of a refusal, which is text that has no translation.
+pub(crate) fn refusal_quote(status: &Status) -> Option<String> {
+    find_quote(&refusal_facts(status)?)
+}
+
+fn find_quote(detail: &pb::Detail) -> Option<String> {
+    detail
+        .arguments
+        .iter()
+        .find_map(|argument| match argument.value.as_ref()?.kind.as_ref()? {
+            Kind::Text(text) if argument.name == "quote" => Some(text.clone()),
+            Kind::Detail(nested) => find_quote(nested),
+            _ => None,
+        })
+}
+
 /// Returns whether a refusal's detail leaves the specifics to the status message.
 pub(crate) fn is_summary(status: &Status) -> bool {
     let is_marker = |argument: &pb::DetailArgument| argument.name == portcullis_proto::SUMMARY_ARGUMENT;

@@ -537,7 +537,13 @@ pub(crate) fn status_message(status: &Status) -> Markup {
     let translated = reason.and_then(|reason| translate_code("refusal", reason, ""));
     let message = parts.map_or(text, |(_, rest)| rest);
     if let Some(detail) = crate::detail::translate_refusal(status) {
-        return html! { (format_sentence(&detail)) @if crate::detail::is_summary(status) { " " (quoted(message)) } };
+        let (sentence, quote) = (format_sentence(&detail), crate::detail::refusal_quote(status));
+        if let Some(quote) = quote
+            && let Some((before, after)) = sentence.split_once(quote.as_str())
+        {
+            return html! { (before) (quoted(&quote)) (after) };
+        }
+        return html! { (sentence) @if crate::detail::is_summary(status) { " " (quoted(message)) } };
     }
     let detail = format_sentence(message);
     html! {

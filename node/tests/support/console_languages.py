@@ -155,7 +155,8 @@ def words(text: str) -> str:
 
 def demo_data() -> str:
     """The strings from which the demo makes its goods, names and reasons."""
-    strings = []
+    # A refusal may name an element of the uploaded file.
+    strings = [file for _, _, file in REFUSED_UPLOADS]
     for file in (file for source in DATA_SOURCES for file in (ROOT / source).rglob("*") if file.is_file()):
         text = file.read_text(encoding="utf-8", errors="ignore")
         code = re.sub(r"^\s*(//|# ).*", "", text, flags=re.MULTILINE)

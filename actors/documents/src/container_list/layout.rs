@@ -1,5 +1,6 @@
 //! Locates the tables in a sheet, parses their possibly multi-row headers, and assigns a meaning to each column.
 
+use portcullis_domain::detail;
 use std::ops::Range;
 
 use csv::StringRecord;
@@ -130,7 +131,7 @@ fn parse_header(sheet: &Sheet, index: usize, previous_end: usize, mapping: &Mapp
     let container = columns
         .iter()
         .position(|(_, matched)| matched.column == Column::Container);
-    let reason = "the rows of the header leave no container column; write the header in one row";
+    let reason = detail!("reader-phrase-header-rows").to_phrase();
     let container = container.ok_or_else(|| ListError::layout(sheet, *line, reason))?;
     Ok(Header {
         rows,

@@ -89,30 +89,20 @@ pub struct ListEntry {
 
 /// An error that rejects the whole list.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
+#[error("{}", self.detail())]
 pub enum ListError {
     /// The file is not a table with a container column.
     #[error(transparent)]
     Table(#[from] TableError),
     /// Two columns have the same meaning.
-    #[error("the columns {0:?} and {1:?} mean the same; rename or remove one, or give a column mapping")]
     Twice(String, String),
     /// A number's separator could be either a decimal mark or a thousands separator.
-    #[error(
-        "line {}, column {:?}: {:?} may have decimals or a thousands separator; write it without a thousands separator, \
-         and with one or two decimals if any",
-        .0.line, .0.column, .0.value
-    )]
     Ambiguous(CellLocation),
     /// The given line has goods or parties that cannot be assigned to a container.
-    #[error(
-        "line {0} has goods or parties but no container number, and does not clearly continue the row above; repeat the number"
-    )]
     Orphan(u64),
     /// There are no containers below the header.
-    #[error("the list has a header but no container; add a row for each container")]
     Empty,
     /// A limit is exceeded.
-    #[error("the list has more than {limit} {what}; split it")]
     Limit {
         /// The quantity that exceeds the limit.
         what: &'static str,
@@ -120,7 +110,6 @@ pub enum ListError {
         limit: usize,
     },
     /// The layout is ambiguous.
-    #[error("{place}: {why}")]
     Layout {
         /// The sheet and line.
         place: String,
@@ -128,11 +117,30 @@ pub enum ListError {
         why: &'static str,
     },
     /// None of the mapping's columns occur in the list.
-    #[error("the list has none of the columns that the mapping names; use the mapping for this layout, or none")]
     MappingUnused,
 }
 
 impl ListError {
+    /// Returns the message in translatable form.
+    pub fn detail(&self) -> Detail {
+        match self {
+            Self::Table(error) => error.detail(),
+            Self::Twice(first, second) => detail!(
+                "list-columns-same",
+                first = format!("{first:?}"),
+                second = format!("{second:?}")
+            ),
+            Self::Ambiguous(cell) => detail!("list-number-ambiguous", cell = cell.detail()),
+            Self::Orphan(line) => detail!("list-row-without-container", line),
+            Self::Empty => detail!("list-without-rows"),
+            Self::Limit { what, limit } => detail!("list-limit", limit, what = Detail::from_phrase(what)),
+            Self::Layout { place, why } => {
+                detail!("list-layout-unclear", quote = place, why = Detail::from_phrase(why))
+            }
+            Self::MappingUnused => detail!("list-mapping-unused"),
+        }
+    }
+
     fn layout(sheet: &Sheet, line: u64, why: &'static str) -> Self {
         let place = match sheet.separator {
             Some(_) => format!("line {line}"),
@@ -194,7 +202,7 @@ pub fn read_with_mapping(
             Some((sheet, index)) => ListError::layout(
                 sheet,
                 sheet.rows[index].0,
-                "the only list is on a hidden sheet; unhide it",
+                detail!("reader-phrase-hidden-sheet").to_phrase(),
             ),
             None => table::no_header_error(bytes, &sheets, &["Container"]).into(),
         });

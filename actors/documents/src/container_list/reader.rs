@@ -11,6 +11,7 @@ mod table;
 use std::collections::{BTreeMap, BTreeSet};
 
 use csv::StringRecord;
+use portcullis_domain::detail;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::Finding;
 use portcullis_domain::manifest::{PartyRole, TEXT_MAX};
@@ -238,7 +239,7 @@ impl<'a> Reader<'a> {
             .iter()
             .find(|field| state.labels_between_rows.contains(&field.meaning.column))
         {
-            let reason = "this label stands both between and below the containers, so it is unclear which ones it is for; make it a column";
+            let reason = detail!("reader-phrase-label-unclear").to_phrase();
             return Err(ListError::layout(sheet, field.position.1, reason));
         }
         self.collect_names(&state.free_text);

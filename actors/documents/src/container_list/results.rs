@@ -1,6 +1,8 @@
 //! Parses result lists, which record what the port's existing screening process decided. Each row has a container, an
 //! outcome (released, stopped, or something found) and an optional date.
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::InspectionNo;
 use portcullis_domain::rollout::{REFERENCE_RESULTS_MAX, ReferenceOutcome, RowProblem};
@@ -96,16 +98,24 @@ pub fn read(bytes: &[u8]) -> Result<Vec<ResultRow>, String> {
 /// # Errors
 /// Fails like [`read`].
 pub fn read_in(bytes: &[u8], locale: Locale) -> Result<Vec<ResultRow>, String> {
+    read_with_detail(bytes, locale).map_err(|detail| detail.to_string())
+}
+
+/// Like [`read_in`], with a translatable error.
+///
+/// # Errors
+/// Fails like [`read`].
+pub fn read_with_detail(bytes: &[u8], locale: Locale) -> Result<Vec<ResultRow>, Detail> {
     if bytes.len() > FILE_BYTES_MAX {
-        return Err("the file is larger than 1 MiB; split it".to_owned());
+        return Err(detail!("result-list-too-large", mib = FILE_BYTES_MAX >> 20));
     }
     let score = |sheet: &Sheet| {
         result_header(sheet).map_or(usize::from(sheet.rows.iter().all(|(_, row)| row.len() > 1)), |_| 2)
     };
-    let sheets = Sheet::read_all(bytes, locale, FILE_ROWS_MAX, score).map_err(|error| error.to_string())?;
+    let sheets = Sheet::read_all(bytes, locale, FILE_ROWS_MAX, score).map_err(|error| error.detail())?;
     let best = sheets.iter().filter_map(result_header).max();
     let (_, names) = best.unwrap_or_else(|| (0, ["Container", "Result"].map(str::to_owned)));
-    let table = Table::from_sheets(bytes, sheets, &[&names[0], &names[1]]).map_err(|error| error.to_string())?;
+    let table = Table::from_sheets(bytes, sheets, &[&names[0], &names[1]]).map_err(|error| error.detail())?;
     let header = table.header();
     let columns = [
         best_column("container", header.iter().map(|name| container_rank(name)))?,
@@ -114,9 +124,7 @@ pub fn read_in(bytes: &[u8], locale: Locale) -> Result<Vec<ResultRow>, String> {
     ];
     let count = table.rows().count();
     if !(1..=REFERENCE_RESULTS_MAX).contains(&count) {
-        return Err(format!(
-            "the list has {count} rows; send 1 to {REFERENCE_RESULTS_MAX} at a time"
-        ));
+        return Err(detail!("result-list-row-count", count, max = REFERENCE_RESULTS_MAX));
     }
     let day_first = locale.day_first(
         table
@@ -135,12 +143,12 @@ pub fn read_in(bytes: &[u8], locale: Locale) -> Result<Vec<ResultRow>, String> {
 }
 
 /// Returns the column with the highest rank above 0. Fails on a tie.
-fn best_column(title: &str, ranks: impl Iterator<Item = usize>) -> Result<Option<usize>, String> {
+fn best_column(title: &str, ranks: impl Iterator<Item = usize>) -> Result<Option<usize>, Detail> {
     let mut ranked = Vec::from_iter(ranks.zip(0..).filter(|(rank, _)| *rank > 0));
     ranked.sort_unstable();
     match ranked[..] {
         [.., (second, _), (best, _)] if second == best => {
-            Err(format!("several columns could be the {title}; keep only one"))
+            Err(detail!("result-list-columns-same", title = Detail::from_phrase(title)))
         }
         _ => Ok(ranked.last().map(|(_, index)| *index)),
     }

@@ -167,3 +167,11 @@ fn a_name_of_question_marks_is_unread() {
     let findings = &list.rows[0].container.as_ref().unwrap().findings;
     assert!(findings.iter().any(|finding| finding.code.as_str() == "TEXT_UNREAD"));
 }
+
+#[test]
+fn errors_have_message_ids() {
+    let detail = super::ListError::Limit { what: "rows", limit: 5 }.detail();
+    assert_eq!(detail.id(), "list-limit");
+    assert!(detail.find("reader-phrase-rows").is_some());
+    assert_eq!(detail.to_string(), "the list has more than 5 rows; split it");
+}

@@ -89,6 +89,18 @@ impl Detail {
         Self(Arc::new(Content::Verbatim(text.into())))
     }
 
+    /// Returns the message for a phrase that a file reader's public error stores as a string, such as "rows". A phrase
+    /// without a `reader-phrase-` message is quoted. For display only.
+    pub fn from_phrase(phrase: &str) -> Self {
+        let id = Catalogue::english().find_id("reader-phrase-", phrase);
+        id.map_or_else(|| crate::detail!("reader-quote", quote = phrase), Self::new)
+    }
+
+    /// Returns the English text of a message without arguments. [`Self::from_phrase`] is the inverse.
+    pub fn to_phrase(&self) -> &'static str {
+        Catalogue::english().fixed_text(self)
+    }
+
     /// Combines the text and `facts` fields of a finding, alarm, refusal or event.
     pub fn from_fields(text: &str, facts: Option<&Self>) -> Self {
         facts.cloned().unwrap_or_else(|| Self::verbatim(text))

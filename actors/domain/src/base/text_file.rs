@@ -6,6 +6,8 @@
 use std::borrow::Cow;
 use std::fmt;
 
+use crate::base::detail::Detail;
+
 /// A Unicode encoding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum UnicodeForm {
@@ -37,22 +39,23 @@ pub struct TextDecodeError {
     byte: Option<u8>,
 }
 
+impl TextDecodeError {
+    /// Returns the message in translatable form.
+    pub fn detail(&self) -> Detail {
+        let Self { line, offset, .. } = self;
+        match (self.form, self.byte) {
+            (UnicodeForm::Utf8, Some(byte)) => {
+                crate::detail!("text-not-utf8", line, offset, byte = format!("0x{byte:02x}"))
+            }
+            (UnicodeForm::Utf8, None) => crate::detail!("text-truncated", line),
+            _ => crate::detail!("text-not-utf16", line, offset),
+        }
+    }
+}
+
 impl fmt::Display for TextDecodeError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "line {}: ", self.line)?;
-        match (self.form, self.byte) {
-            (UnicodeForm::Utf8, Some(byte)) => write!(
-                f,
-                "byte 0x{byte:02x} at {} is not UTF-8, so the file is binary or uses a legacy encoding; save it as UTF-8",
-                self.offset
-            ),
-            (UnicodeForm::Utf8, None) => f.write_str("the file is truncated in the middle of a character"),
-            _ => write!(
-                f,
-                "the file looks like UTF-16 but is not valid UTF-16 at byte {}; save it as UTF-8",
-                self.offset
-            ),
-        }
+        write!(f, "{}", self.detail())
     }
 }
 

@@ -1,1 +1,16 @@
 table-code-page = the file is not Unicode and was read as { $code_page }; check the letters in its names
+table-cell = line { $line }, column { $column }: { $value }
+table-code-page-unknown = line { $line }: the file is not UTF-8 and does not look like { $tried }; save it as UTF-8 or .xlsx, or name its code page, such as windows-1256, in the setting lists.code_page (for a dry run, --code-page)
+table-decimal-marks = { $point } has a decimal point, but { $comma } in line { $line }, column { $column } has a decimal comma; use one decimal separator throughout
+table-file-type = this is { $found }, not a table; provide a CSV file or an Excel workbook (.xlsx)
+table-no-column = line { $line }: there is no column { $missing }; the columns, separated by { $separator }, are { $found }
+table-no-header = there is no header with the columns { $wanted }; the first line is { $found }
+table-quotes = { $quote }; check the quotes
+table-row-length = line { $line } has { $found } values and the header has { $wanted } columns; { $hint }
+table-sheet-no-column = sheet { $sheet }, row { $line }: there is no column { $missing }; the columns are { $found }
+table-two-sheets = the sheets { $first } and { $second } both have the columns, and only one table is read; remove one, even if it is hidden, or join them
+table-workbook-damaged = the Excel workbook cannot be read: { $quote }; save it again, or as CSV
+table-workbook-limit = the Excel workbook has more than { $limit } { $what }; save the table as CSV
+text-not-utf16 = line { $line }: the file looks like UTF-16 but is not valid UTF-16 at byte { $offset }; save it as UTF-8
+text-not-utf8 = line { $line }: byte { $byte } at { $offset } is not UTF-8, so the file is binary or uses a legacy encoding; save it as UTF-8
+text-truncated = line { $line }: the file is truncated in the middle of a character

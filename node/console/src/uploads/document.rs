@@ -100,7 +100,12 @@ fn preview_page(frame: &Frame, mut draft: FormDraft, preview: &pb::PreviewDocume
     let is_readable = preview.refusal.is_empty();
     if !is_readable {
         let (advice, cause) = (say!("columns-refused"), format_sentence(&preview.refusal));
-        draft.error = Some(FormError::Unreadable { advice, cause });
+        draft.error = Some(
+            match preview.refusal_facts.as_ref().and_then(crate::detail::translate) {
+                Some(translated) => FormError::Input(format!("{advice} {}", format_sentence(&translated))),
+                None => FormError::Unreadable { advice, cause },
+            },
+        );
     }
     let fields = html! {
         div.stacked #preview-status data-preview {

@@ -229,7 +229,7 @@ async fn read_and_apply(
             if invalid.field == "content" {
                 Box::pin(report_unreadable(core, rpc, submission, original)).await?;
             }
-            return Err(super::uploads::unusable_upload(invalid));
+            return Err(super::uploads::unusable_file(invalid.field, &invalid.detail));
         }
     };
     block_in_place(|| core.add_gas_hazards_to_document(&mut document));

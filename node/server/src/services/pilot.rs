@@ -65,9 +65,9 @@ impl PilotService for GrpcServices {
         let locale = self.core.list_locale();
         // Parse the file inside the index read, which limits concurrency and runs off the async threads.
         let previewed = self.queries.index.read(log_size, move |index| {
-            let rows = match results::read_in(&content, locale) {
+            let rows = match results::read_with_detail(&content, locale) {
                 Ok(rows) => rows,
-                Err(detail) => return Ok(Err(InvalidField::new("content", detail))),
+                Err(detail) => return Ok(Err(detail)),
             };
             let mut matches = Vec::new();
             for row in &rows {
@@ -112,7 +112,7 @@ impl PilotService for GrpcServices {
         let rows = previewed
             .await
             .map_err(query_error_status)?
-            .map_err(|invalid| status::invalid(&invalid))?;
+            .map_err(|detail| status::invalid_typed("content", &detail))?;
         self.access_log
             .record_access(&rpc.caller, "list", 0, "search".to_owned())
             .await?;

@@ -7,6 +7,7 @@ use portcullis_documents::number_list::{self, Doubt, NumberRow};
 use portcullis_documents::table::Locale;
 use portcullis_domain::command::{ExternalBody, ExternalCommand, TargetingCommand};
 use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_edifact::Format;
 use portcullis_proto::v1 as pb;
@@ -176,6 +177,15 @@ pub(super) fn unusable_upload(error: InvalidField) -> Status {
     }
 }
 
+/// Like [`unusable_upload`], but sends the reader's own message for translation if it is typed and fits in a header.
+pub(super) fn unusable_file(field: &str, detail: &Detail) -> Status {
+    let refusal = unusable_upload(InvalidField::new(field, detail.to_string()));
+    match detail.as_verbatim() {
+        Some(_) => refusal,
+        None => status::with_facts(refusal, detail),
+    }
+}
+
 fn read_list(content: &[u8], locale: Locale) -> Result<Vec<NumberRow>, Status> {
     let refuse = |facts| Err(status::invalid_typed("content", &facts));
     if content.len() > LIST_BYTES_MAX {
@@ -184,7 +194,7 @@ fn read_list(content: &[u8], locale: Locale) -> Result<Vec<NumberRow>, Status> {
         return refuse(detail!("upload-list-is-edifact"));
     }
     let rows = number_list::read_in(content, LIST_ROWS_MAX, locale)
-        .map_err(|error| unusable_upload(InvalidField::new("content", error.to_string())))?;
+        .map_err(|error| unusable_file("content", &error.detail()))?;
     if rows.len() > LIST_ROWS_MAX {
         refuse(detail!("upload-list-too-long", rows = LIST_ROWS_MAX))
     } else if rows.iter().all(|row| row.number.is_none()) {

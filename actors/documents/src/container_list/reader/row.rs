@@ -1,6 +1,7 @@
 //! Resolves the merged cells and ditto marks of a table row, and classifies the row.
 
 use csv::StringRecord;
+use portcullis_domain::detail;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::manifest::PartyRole;
 use portcullis_domain::routing::BillNo;
@@ -88,7 +89,7 @@ impl<'a> TableRow<'a> {
             && !kind.is_ignored()
             && !(values::parse_same_as_role(text, kind).is_some() && self.has_consignee(state))
         {
-            let reason = "a ditto mark has no value above it; write the value";
+            let reason = detail!("reader-phrase-ditto-mark").to_phrase();
             text_above
                 .filter(|text| !text.is_empty())
                 .ok_or_else(|| ListError::layout(sheet, self.line, reason))
@@ -322,8 +323,7 @@ impl<'a> TableRow<'a> {
             .cell_notes
             .get(&(self.line, self.header.container_column));
         if annotation.is_some_and(String::is_empty) && self.container_text().is_empty() {
-            let reason =
-                "the container number is a formula without a value; open the file in a spreadsheet and save it again";
+            let reason = detail!("reader-phrase-formula").to_phrase();
             return Err(ListError::layout(self.sheet, self.line, reason));
         }
         Ok(())

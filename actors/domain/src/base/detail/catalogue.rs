@@ -106,6 +106,12 @@ impl Catalogue {
         self.pattern(detail.id()).map_or("", |pattern| pattern.source)
     }
 
+    /// Returns the id of the message that starts with `prefix` and has exactly this text.
+    pub(super) fn find_id(&self, prefix: &str, text: &str) -> Option<&'static str> {
+        let mut patterns = self.patterns.iter();
+        patterns.find_map(|(id, pattern)| (id.starts_with(prefix) && pattern.source == text).then_some(*id))
+    }
+
     /// Renders a detail. An unknown message, such as one from a newer release, is shown as its id and arguments.
     pub fn render(&self, detail: &Detail) -> String {
         let mut text = String::with_capacity(SENTENCE_CAPACITY_BYTES);

@@ -16,10 +16,11 @@ use portcullis_domain::visit::Collector;
 use portcullis_edifact::{self as edifact, Action, MessageFunction, ReadOptions, SkipReason};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::ContainerOutcome::{Refused, Skipped};
-use portcullis_wire::InvalidField;
 use portcullis_wire::document::{Submission, add_findings, encode_document_refusal};
 
-use super::read::{Document, Item, Message, PortContext, declaration_item, top_findings, unreadable_content};
+use super::read::{
+    Document, DocumentError, Item, Message, PortContext, declaration_item, top_findings, unreadable_content,
+};
 use super::refusals::{TEST_MESSAGE, empty_report};
 
 const DAY_MS: u64 = 24 * 3600 * 1000;
@@ -67,7 +68,7 @@ impl PortContext<'_> {
     }
 }
 
-pub(super) fn read(submission: &Submission, port: &PortContext<'_>) -> Result<Document, InvalidField> {
+pub(super) fn read(submission: &Submission, port: &PortContext<'_>) -> Result<Document, DocumentError> {
     let read = edifact::read(&submission.content, &port.read_options(), rand::random).map_err(unreadable_content)?;
     convert_interchange(submission, port, read)
 }
@@ -76,10 +77,10 @@ pub(super) fn convert_interchange(
     submission: &Submission,
     port: &PortContext<'_>,
     interchange: edifact::Interchange,
-) -> Result<Document, InvalidField> {
+) -> Result<Document, DocumentError> {
     for message in &interchange.messages {
         check_format(&message.format, port.cluster_version)
-            .map_err(|refusal| InvalidField::new("content", refusal.detail))?;
+            .map_err(|refusal| DocumentError::verbatim("content", refusal.detail))?;
     }
     let messages = interchange
         .messages

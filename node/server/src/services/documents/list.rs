@@ -6,21 +6,20 @@ use portcullis_domain::command::Revision;
 use portcullis_domain::detail;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::ContainerOutcome::Refused;
-use portcullis_wire::InvalidField;
 use portcullis_wire::document::{CONTAINERS_MAX, Submission};
 
-use super::read::{Document, Item, declaration_item, single_message, unreadable_content};
+use super::read::{Document, DocumentError, Item, declaration_item, single_message};
 
 /// Parses a CSV or XLSX container list. Each row replaces an earlier list's data for its container, because users
 /// correct a sheet and resubmit it.
-pub(super) fn read_container_list(submission: &Submission, locale: Locale) -> Result<Document, InvalidField> {
+pub(super) fn read_container_list(submission: &Submission, locale: Locale) -> Result<Document, DocumentError> {
     let mapping = match submission.mapping.is_empty() {
         true => Mapping::default(),
         false => Mapping::read_in(&submission.mapping, locale)
-            .map_err(|error| InvalidField::new("column_mapping", error.to_string()))?,
+            .map_err(|error| DocumentError::verbatim("column_mapping", error.to_string()))?,
     };
     let list = container_list::read_with_mapping(&submission.content, &mapping.with_locale(locale), rand::random)
-        .map_err(unreadable_content)?;
+        .map_err(|error| DocumentError::content(error.detail()))?;
     let items = list
         .rows
         .into_iter()

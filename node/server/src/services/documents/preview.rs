@@ -10,6 +10,7 @@ use portcullis_edifact::Format;
 use portcullis_personal::Record;
 use portcullis_proto::v1 as pb;
 use portcullis_wire::InvalidField;
+use portcullis_wire::detail::encode_detail;
 use portcullis_wire::document::{add_findings, decode_submission};
 use portcullis_wire::upload::{decode_column_choices, encode_container_preview};
 use tokio::time::timeout;
@@ -18,7 +19,7 @@ use tonic::Status;
 use super::columns::choose_columns;
 use super::{DocumentIntake, port_context, read};
 use crate::services::targeting::invalid;
-use crate::services::uploads::unusable_upload;
+use crate::services::uploads::unusable_file;
 use crate::services::{Core, RpcContext, at_capacity};
 
 const MAX_PREVIEW_CONTAINERS: usize = 500;
@@ -65,9 +66,11 @@ impl DocumentIntake {
         }
         let document = match block_in_place(|| read::read(&submission, &port)) {
             Ok(document) => document,
-            Err(error) if response.columns.is_empty() => return Err(unusable_upload(error)),
+            Err(error) if response.columns.is_empty() => return Err(unusable_file(error.field, &error.detail)),
             Err(error) => {
-                response.refusal = error.reason;
+                let (text, facts) = error.detail.into_fields();
+                response.refusal = text;
+                response.refusal_facts = facts.as_ref().map(encode_detail);
                 return Ok(response);
             }
         };

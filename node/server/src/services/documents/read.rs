@@ -10,7 +10,6 @@ use portcullis_domain::manifest::{Announcement, FINDINGS_MAX, PartyDetails};
 use portcullis_domain::packed::PackedManifest;
 use portcullis_edifact::{Format, ScreeningText};
 use portcullis_proto::v1 as pb;
-use portcullis_wire::InvalidField;
 use portcullis_wire::document::{CONTAINERS_MAX, Submission, add_findings, mark_declined_typed};
 
 /// Maximum number of file-level and message-level findings copied to each inspection. Findings about text that the
@@ -114,16 +113,39 @@ impl Item {
     }
 }
 
-pub(super) fn unreadable_content(error: impl std::error::Error + Send + Sync + 'static) -> InvalidField {
-    InvalidField::new("content", format!("{:#}", anyhow::Error::new(error)))
+/// The reason why a whole document is refused, and the request field at fault.
+#[derive(Debug)]
+pub(super) struct DocumentError {
+    pub(super) field: &'static str,
+    pub(super) detail: Detail,
+}
+
+impl DocumentError {
+    pub(super) fn content(detail: Detail) -> Self {
+        Self {
+            field: "content",
+            detail,
+        }
+    }
+
+    pub(super) fn verbatim(field: &'static str, text: impl Into<String>) -> Self {
+        Self {
+            field,
+            detail: Detail::verbatim(text),
+        }
+    }
+}
+
+pub(super) fn unreadable_content(error: impl std::error::Error + Send + Sync + 'static) -> DocumentError {
+    DocumentError::verbatim("content", format!("{:#}", anyhow::Error::new(error)))
 }
 
 /// Parses the whole document up front, so that an invalid document is never partly applied.
-pub(super) fn read(submission: &Submission, port: &PortContext<'_>) -> Result<Document, InvalidField> {
+pub(super) fn read(submission: &Submission, port: &PortContext<'_>) -> Result<Document, DocumentError> {
     let format = Format::detect(&submission.content, &submission.mapping);
     if !(format.accepts_mapping() || submission.mapping.is_empty()) {
         let detail = "a column mapping applies only to a CSV or xlsx list, and a layout to XML or JSON; send this document without one";
-        return Err(InvalidField::new("column_mapping", detail));
+        return Err(DocumentError::verbatim("column_mapping", detail));
     }
     let mut document = match format {
         Format::Edifact => super::interchange::read(submission, port)?,
@@ -140,7 +162,7 @@ pub(super) fn read(submission: &Submission, port: &PortContext<'_>) -> Result<Do
     };
     if container_count(&document).max(document.messages.len()) > CONTAINERS_MAX {
         let detail = format!("the document has more than {CONTAINERS_MAX} containers or messages; split it");
-        return Err(InvalidField::new("content", detail));
+        return Err(DocumentError::verbatim("content", detail));
     }
     if let Some(requested_container) = &submission.only {
         for message in &mut document.messages {
@@ -150,7 +172,7 @@ pub(super) fn read(submission: &Submission, port: &PortContext<'_>) -> Result<Do
             message.supersedes = None;
         }
         if container_count(&document) == 0 {
-            return Err(InvalidField::new(
+            return Err(DocumentError::verbatim(
                 "equipment_id",
                 format!("the document does not name {requested_container}"),
             ));
@@ -167,7 +189,7 @@ pub(super) fn read(submission: &Submission, port: &PortContext<'_>) -> Result<Do
     if submission.simulated {
         if document.messages.iter().any(does_more_than_announce) {
             let detail = "an exercise can only announce containers, and this document cancels some or reports gate moves or loading";
-            return Err(InvalidField::new("simulated", detail));
+            return Err(DocumentError::verbatim("simulated", detail));
         }
         document
             .messages
@@ -243,7 +265,7 @@ pub(super) fn single_message(
     }]
 }
 
-fn read_wco(submission: &Submission) -> Result<Document, InvalidField> {
+fn read_wco(submission: &Submission) -> Result<Document, DocumentError> {
     let bytes = &submission.content;
     let (parsed, revision, function) = match declaration::read(bytes) {
         Err(DeclarationError::Correction) => (
@@ -255,11 +277,11 @@ fn read_wco(submission: &Submission) -> Result<Document, InvalidField> {
             let detail = format!(
                 "this is {found}; send a WCO declaration, ASYCUDA XML, an EDIFACT interchange, or a CSV or xlsx list"
             );
-            return Err(InvalidField::new("content", detail));
+            return Err(DocumentError::verbatim("content", detail));
         }
         Err(error @ DeclarationError::Root { .. }) => {
             let detail = format!("{error}, ASYCUDA XML, or a layout for this XML as the mapping");
-            return Err(InvalidField::new("content", detail));
+            return Err(DocumentError::verbatim("content", detail));
         }
         parsed => (parsed, Revision::Original, pb::MessageFunction::Original),
     };
@@ -272,7 +294,7 @@ fn read_wco(submission: &Submission) -> Result<Document, InvalidField> {
     let containers = parsed.containers(rand::random);
     if containers.is_empty() {
         let detail = "the declaration has no valid container number in TransportEquipment; give it in equipment_id";
-        return Err(InvalidField::new("content", detail));
+        return Err(DocumentError::verbatim("content", detail));
     }
     let items = containers
         .into_iter()

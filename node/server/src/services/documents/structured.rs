@@ -4,17 +4,16 @@
 use portcullis_domain::document::DocumentKind;
 use portcullis_edifact::{Layout, read_structured};
 use portcullis_proto::v1 as pb;
-use portcullis_wire::InvalidField;
 use portcullis_wire::document::Submission;
 
 use super::interchange;
-use super::read::{Document, PortContext, unreadable_content};
+use super::read::{Document, DocumentError, PortContext, unreadable_content};
 
-pub(super) fn read(submission: &Submission, port: &PortContext<'_>) -> Result<Document, InvalidField> {
+pub(super) fn read(submission: &Submission, port: &PortContext<'_>) -> Result<Document, DocumentError> {
     let layout = (!submission.mapping.is_empty()).then(|| Layout::parse(&submission.mapping));
     let layout = layout
         .transpose()
-        .map_err(|error| InvalidField::new("column_mapping", error.to_string()))?;
+        .map_err(|error| DocumentError::verbatim("column_mapping", error.to_string()))?;
     let parsed = read_structured(
         &submission.content,
         layout.as_ref(),
