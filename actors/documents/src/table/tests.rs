@@ -248,3 +248,13 @@ proptest! {
         prop_assert_eq!(Locale::new(Some("windows-1256"), None).unwrap().decode(&bytes).unwrap().0, name.as_str());
     }
 }
+
+#[test]
+fn file_type_and_encoding_errors_have_message_ids() {
+    let found = crate::file_type::detect(b"%PDF-1.7\n").unwrap();
+    let detail = super::TableError::FileType(found).detail();
+    assert_eq!(detail.id(), "table-file-type");
+    assert!(detail.find("reader-phrase-pdf").is_some());
+    let error = portcullis_domain::text_file::decode(b"ab\xffcd").unwrap_err();
+    assert_eq!(error.detail().id(), "text-not-utf8");
+}

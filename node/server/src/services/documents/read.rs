@@ -2,6 +2,7 @@
 
 use portcullis_detectors::declaration::{self, DeclarationError, DeclaredContainer};
 use portcullis_domain::command::{DocumentCommand, Revision};
+use portcullis_domain::detail;
 use portcullis_domain::detail::Detail;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::{Finding, FindingCode};
@@ -144,8 +145,11 @@ pub(super) fn unreadable_content(error: impl std::error::Error + Send + Sync + '
 pub(super) fn read(submission: &Submission, port: &PortContext<'_>) -> Result<Document, DocumentError> {
     let format = Format::detect(&submission.content, &submission.mapping);
     if !(format.accepts_mapping() || submission.mapping.is_empty()) {
-        let detail = "a column mapping applies only to a CSV or xlsx list, and a layout to XML or JSON; send this document without one";
-        return Err(DocumentError::verbatim("column_mapping", detail));
+        let detail = detail!("upload-mapping-not-applicable");
+        return Err(DocumentError {
+            field: "column_mapping",
+            detail,
+        });
     }
     let mut document = match format {
         Format::Edifact => super::interchange::read(submission, port)?,
@@ -161,8 +165,8 @@ pub(super) fn read(submission: &Submission, port: &PortContext<'_>) -> Result<Do
             .sum::<usize>()
     };
     if container_count(&document).max(document.messages.len()) > CONTAINERS_MAX {
-        let detail = format!("the document has more than {CONTAINERS_MAX} containers or messages; split it");
-        return Err(DocumentError::verbatim("content", detail));
+        let detail = detail!("upload-document-too-long", max = CONTAINERS_MAX);
+        return Err(DocumentError::content(detail));
     }
     if let Some(requested_container) = &submission.only {
         for message in &mut document.messages {
@@ -274,10 +278,8 @@ fn read_wco(submission: &Submission) -> Result<Document, DocumentError> {
             pb::MessageFunction::Change,
         ),
         Err(DeclarationError::FileType { found }) => {
-            let detail = format!(
-                "this is {found}; send a WCO declaration, ASYCUDA XML, an EDIFACT interchange, or a CSV or xlsx list"
-            );
-            return Err(DocumentError::verbatim("content", detail));
+            let detail = detail!("upload-file-type", found = Detail::from_phrase(found));
+            return Err(DocumentError::content(detail));
         }
         Err(error @ DeclarationError::Root { .. }) => {
             let detail = format!("{error}, ASYCUDA XML, or a layout for this XML as the mapping");
