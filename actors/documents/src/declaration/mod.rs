@@ -21,6 +21,7 @@ mod values;
 mod walk;
 
 use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::Digest;
@@ -146,20 +147,17 @@ impl DeclaredContainer {
 
 /// An error from parsing a declaration.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
+#[error("{}", self.detail())]
 pub enum DeclarationError {
     /// Not readable as XML.
     #[error(transparent)]
     Xml(#[from] XmlError),
     /// Another kind of document.
-    #[error(
-        "root element {root} is not MetaData or Declaration and contains neither; send a WCO Data Model declaration"
-    )]
     Root {
         /// The local name of the root.
         root: String,
     },
     /// More than one declaration.
-    #[error("{root} contains {count} declarations; send each one separately")]
     Several {
         /// The local name of the root.
         root: String,
@@ -167,15 +165,11 @@ pub enum DeclarationError {
         count: usize,
     },
     /// A response from customs.
-    #[error(
-        "this is a customs response (WCOTypeName {kind}, Response), not a declaration; send the declaration instead"
-    )]
     Answer {
         /// The stated type.
         kind: String,
     },
     /// A required element is missing.
-    #[error("{path} is missing: {why}; complete the declaration")]
     Missing {
         /// The path of the element.
         path: &'static str,
@@ -183,7 +177,6 @@ pub enum DeclarationError {
         why: &'static str,
     },
     /// An element's value indicates an unsupported kind of message.
-    #[error("{element} {place} is invalid: {why}; correct the declaration")]
     Value {
         /// The element's local name.
         element: &'static str,
@@ -193,7 +186,6 @@ pub enum DeclarationError {
         why: String,
     },
     /// A limit is exceeded.
-    #[error("there are more than {limit} {what}; split the declaration")]
     Limit {
         /// The kind of item being counted, such as "containers".
         what: &'static str,
@@ -201,25 +193,43 @@ pub enum DeclarationError {
         limit: usize,
     },
     /// A file of another type.
-    #[error("this is {found}, not a declaration; provide a WCO Data Model declaration (XML)")]
     FileType {
         /// The detected file type, such as "a PDF document".
         found: &'static str,
     },
     /// A complete correction. Use [`read_amendment`] to parse it.
-    #[error("this is a correction of an earlier declaration; amend the announcement with it")]
     Correction,
     /// An incomplete correction, which cannot replace the original declaration.
-    #[error(
-        "this correction contains only the changes; amend the announcement with the complete corrected declaration"
-    )]
     PartialCorrection,
     /// A cancellation.
-    #[error("this is a cancellation of an earlier declaration (FunctionCode {code}); withdraw the announcement")]
     Cancellation {
         /// The stated function code.
         code: String,
     },
+}
+
+impl DeclarationError {
+    /// Returns the message in translatable form.
+    pub fn detail(&self) -> Detail {
+        match self {
+            Self::Xml(error) => error.detail(),
+            Self::Root { root } => detail!("declaration-wrong-root", root),
+            Self::Several { root, count } => detail!("declaration-several-in-file", root, count),
+            Self::Answer { kind } => detail!("declaration-is-response", kind),
+            Self::Missing { path, why } => detail!("declaration-lacks-element", path, why = Detail::from_phrase(why)),
+            Self::Value { element, place, why } => detail!(
+                "declaration-invalid-element",
+                element,
+                place = place.detail(),
+                quote = why
+            ),
+            Self::Limit { what, limit } => detail!("declaration-limit", limit, what = Detail::from_phrase(what)),
+            Self::FileType { found } => detail!("declaration-file-type", found = Detail::from_phrase(found)),
+            Self::Correction => detail!("declaration-is-correction"),
+            Self::PartialCorrection => detail!("declaration-is-partial-correction"),
+            Self::Cancellation { code } => detail!("declaration-is-cancellation", code),
+        }
+    }
 }
 
 /// Reads an original declaration.

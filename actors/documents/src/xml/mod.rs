@@ -13,6 +13,8 @@ mod source;
 
 use std::fmt;
 
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use thiserror::Error;
 
 pub use element::{Document, Element};
@@ -68,21 +70,26 @@ pub struct XmlLocation {
     pub offset: usize,
 }
 
+impl XmlLocation {
+    pub(crate) fn detail(&self) -> Detail {
+        match self.path.is_empty() {
+            true => detail!("xml-place-outside", offset = self.offset),
+            false => detail!("xml-place", offset = self.offset, path = self.path),
+        }
+    }
+}
+
 impl fmt::Display for XmlLocation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.path.is_empty() {
-            write!(f, "at byte {}, outside any element", self.offset)
-        } else {
-            write!(f, "at byte {}, in {}", self.offset, self.path)
-        }
+        write!(f, "{}", self.detail())
     }
 }
 
 /// An error from decoding or parsing XML.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
+#[error("{}", self.detail())]
 pub enum XmlError {
     /// The document exceeds the size limit.
-    #[error("the document has {size} bytes and the limit is {limit}; send it in parts")]
     TooLarge {
         /// The document size, in bytes.
         size: usize,
@@ -90,10 +97,8 @@ pub enum XmlError {
         limit: usize,
     },
     /// The document contains only whitespace and comments.
-    #[error("the document has no root element; it is empty or not XML")]
     NoRoot,
     /// Not text in a supported encoding.
-    #[error("the text cannot be decoded at byte {offset}: {detail}; declare its actual encoding, or send it as UTF-8")]
     Encoding {
         /// The byte offset of the error.
         offset: usize,
@@ -101,15 +106,11 @@ pub enum XmlError {
         detail: String,
     },
     /// The document has a DOCTYPE, which could declare entities.
-    #[error("a DOCTYPE was found {place}; document types are rejected because they can declare entities: remove it")]
     Doctype {
         /// The location of the DOCTYPE.
         place: XmlLocation,
     },
     /// A reference to an entity that is not predefined, or to a character that XML forbids.
-    #[error(
-        "the reference &{name}; {place} is not one of &lt; &gt; &amp; &apos; &quot; or a legal character: write the character itself"
-    )]
     Entity {
         /// The entity name, truncated.
         name: String,
@@ -117,7 +118,6 @@ pub enum XmlError {
         place: XmlLocation,
     },
     /// A limit other than the document size is exceeded.
-    #[error("there are more than {limit} {what} {place}; simplify or split the document")]
     Limit {
         /// The kind of item being counted, such as "elements".
         what: &'static str,
@@ -127,19 +127,38 @@ pub enum XmlError {
         place: XmlLocation,
     },
     /// The document ends early.
-    #[error("the document ends {place}, before that element is closed; it is truncated: send it again in full")]
     Truncated {
         /// The innermost open element, and where the document ends.
         place: XmlLocation,
     },
     /// Any other well-formedness error.
-    #[error("not well-formed {place}: {detail}; correct the document")]
     Malformed {
         /// A description of the problem.
         detail: String,
         /// The location of the error.
         place: XmlLocation,
     },
+}
+
+impl XmlError {
+    /// Returns the message in translatable form.
+    pub fn detail(&self) -> Detail {
+        match self {
+            Self::TooLarge { size, limit } => detail!("xml-too-large", size, limit),
+            Self::NoRoot => detail!("xml-no-root"),
+            Self::Encoding { offset, detail } => detail!("xml-undecodable", offset, quote = detail),
+            Self::Doctype { place } => detail!("xml-doctype", place = place.detail()),
+            Self::Entity { name, place } => detail!("xml-entity", name, place = place.detail()),
+            Self::Limit { what, limit, place } => detail!(
+                "xml-limit",
+                limit,
+                what = Detail::from_phrase(what),
+                place = place.detail()
+            ),
+            Self::Truncated { place } => detail!("xml-truncated", place = place.detail()),
+            Self::Malformed { detail, place } => detail!("xml-malformed", place = place.detail(), quote = detail),
+        }
+    }
 }
 
 // Former names, kept for compatibility with earlier releases.

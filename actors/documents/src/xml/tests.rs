@@ -248,3 +248,9 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn errors_have_message_ids() {
+    let error = crate::declaration::DeclarationError::Xml(super::XmlError::NoRoot);
+    assert_eq!(error.detail().id(), "xml-no-root");
+}

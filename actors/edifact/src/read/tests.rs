@@ -257,3 +257,8 @@ fn limits_are_enforced_even_for_small_files() {
     let long = enveloped("CUSCAR:D:95B:UN", &format!("FTX+{}'", "X".repeat(20_000)));
     assert!(matches!(try_read(long), Err(ReadError::Syntax { segment: 3, .. })));
 }
+
+#[test]
+fn errors_have_message_ids() {
+    assert_eq!(crate::ReadError::Empty.detail().id(), "interchange-empty");
+}

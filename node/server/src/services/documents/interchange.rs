@@ -18,9 +18,7 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::ContainerOutcome::{Refused, Skipped};
 use portcullis_wire::document::{Submission, add_findings, encode_document_refusal};
 
-use super::read::{
-    Document, DocumentError, Item, Message, PortContext, declaration_item, top_findings, unreadable_content,
-};
+use super::read::{Document, DocumentError, Item, Message, PortContext, declaration_item, top_findings};
 use super::refusals::{TEST_MESSAGE, empty_report};
 
 const DAY_MS: u64 = 24 * 3600 * 1000;
@@ -69,7 +67,8 @@ impl PortContext<'_> {
 }
 
 pub(super) fn read(submission: &Submission, port: &PortContext<'_>) -> Result<Document, DocumentError> {
-    let read = edifact::read(&submission.content, &port.read_options(), rand::random).map_err(unreadable_content)?;
+    let read = edifact::read(&submission.content, &port.read_options(), rand::random)
+        .map_err(|error| DocumentError::content(error.detail()))?;
     convert_interchange(submission, port, read)
 }
 

@@ -137,10 +137,6 @@ impl DocumentError {
     }
 }
 
-pub(super) fn unreadable_content(error: impl std::error::Error + Send + Sync + 'static) -> DocumentError {
-    DocumentError::verbatim("content", format!("{:#}", anyhow::Error::new(error)))
-}
-
 /// Parses the whole document up front, so that an invalid document is never partly applied.
 pub(super) fn read(submission: &Submission, port: &PortContext<'_>) -> Result<Document, DocumentError> {
     let format = Format::detect(&submission.content, &submission.mapping);
@@ -282,12 +278,12 @@ fn read_wco(submission: &Submission) -> Result<Document, DocumentError> {
             return Err(DocumentError::content(detail));
         }
         Err(error @ DeclarationError::Root { .. }) => {
-            let detail = format!("{error}, ASYCUDA XML, or a layout for this XML as the mapping");
-            return Err(DocumentError::verbatim("content", detail));
+            let detail = detail!("document-unknown-xml", cause = error.detail());
+            return Err(DocumentError::content(detail));
         }
         parsed => (parsed, Revision::Original, pb::MessageFunction::Original),
     };
-    let mut parsed = parsed.map_err(unreadable_content)?;
+    let mut parsed = parsed.map_err(|error| DocumentError::content(error.detail()))?;
     if let Some(requested_container) = &submission.only {
         parsed.assign_to_container(requested_container);
     } else {
@@ -295,8 +291,8 @@ fn read_wco(submission: &Submission) -> Result<Document, DocumentError> {
     }
     let containers = parsed.containers(rand::random);
     if containers.is_empty() {
-        let detail = "the declaration has no valid container number in TransportEquipment; give it in equipment_id";
-        return Err(DocumentError::verbatim("content", detail));
+        let detail = detail!("declaration-lacks-container-number");
+        return Err(DocumentError::content(detail));
     }
     let items = containers
         .into_iter()

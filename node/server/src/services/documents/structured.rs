@@ -7,7 +7,7 @@ use portcullis_proto::v1 as pb;
 use portcullis_wire::document::Submission;
 
 use super::interchange;
-use super::read::{Document, DocumentError, PortContext, unreadable_content};
+use super::read::{Document, DocumentError, PortContext};
 
 pub(super) fn read(submission: &Submission, port: &PortContext<'_>) -> Result<Document, DocumentError> {
     let layout = (!submission.mapping.is_empty()).then(|| Layout::parse(&submission.mapping));
@@ -21,7 +21,7 @@ pub(super) fn read(submission: &Submission, port: &PortContext<'_>) -> Result<Do
         &port.read_options(),
         rand::random,
     )
-    .map_err(unreadable_content)?;
+    .map_err(|error| DocumentError::verbatim("content", error.to_string()))?;
     let is_manifest = parsed
         .messages
         .iter()
