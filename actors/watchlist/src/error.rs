@@ -1,20 +1,20 @@
 //! Errors from parsing and querying watch lists.
 
 use portcullis_documents::xml::XmlError;
+use portcullis_domain::detail;
+use portcullis_domain::detail::Detail;
 use portcullis_domain::text_file::TextDecodeError;
 use thiserror::Error;
 
 /// An error from parsing a watch list file.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
+#[error("{}", self.detail())]
 pub enum ListError {
     /// The file has no content, or a header and no rows.
-    #[error("the file is empty or has no entries; download or export it again")]
     Empty,
     /// The file ends early.
-    #[error("the file is truncated: {0}; download or export it again")]
     Truncated(String),
     /// A size limit is exceeded.
-    #[error("the file has more than {limit} {what}; split it into several files")]
     TooLarge {
         /// The unit of the limit.
         what: &'static str,
@@ -22,12 +22,8 @@ pub enum ListError {
         limit: usize,
     },
     /// The file is not in a supported format.
-    #[error(
-        "the file is not a supported watch list: {0}; use an OFAC, UN, EU, UK, US Consolidated Screening List or OpenSanctions file, or a CSV or xlsx table with a Name, Vessel, IMO or Container column"
-    )]
     Unsupported(String),
     /// The file comes from a known publisher, but is not the one to import.
-    #[error("this is {file}; {advice}")]
     OtherFile {
         /// A description of the file.
         file: &'static str,
@@ -35,12 +31,8 @@ pub enum ListError {
         advice: &'static str,
     },
     /// The file has names in unrecognised columns, which would not be screened.
-    #[error(
-        "{0}; give columns of names the header Name or Aliases, and remove the others or give them the header Comment"
-    )]
     UnreadNames(String),
     /// A row of a table is invalid.
-    #[error("line {line}: {problem}")]
     Row {
         /// The 1-based line or row number.
         line: u64,
@@ -48,7 +40,6 @@ pub enum ListError {
         problem: String,
     },
     /// An entry of the list is invalid.
-    #[error("entry {id}: {problem}; correct the file or download it again")]
     Entry {
         /// The entry's reference.
         id: String,
@@ -56,10 +47,8 @@ pub enum ListError {
         problem: String,
     },
     /// An OFAC alias file was given without the main file that it refers to.
-    #[error("this OFAC alias file (alt.csv) needs the sdn.csv of the same date; pass both files, each once")]
     AliasesWithoutList,
     /// The workbook is damaged.
-    #[error("the Excel workbook is truncated or damaged: {0}; save it again, or export it as CSV")]
     Workbook(String),
     /// The text encoding is not supported.
     #[error(transparent)]
@@ -67,6 +56,30 @@ pub enum ListError {
     /// The XML is invalid.
     #[error(transparent)]
     Xml(XmlError),
+}
+
+impl ListError {
+    /// Returns the message in translatable form.
+    pub fn detail(&self) -> Detail {
+        match self {
+            Self::Empty => detail!("watch-file-empty"),
+            Self::Truncated(quote) => detail!("watch-file-truncated", quote),
+            Self::TooLarge { what, limit } => detail!("watch-file-limit", limit, what = Detail::from_phrase(what)),
+            Self::Unsupported(cause) => detail!("watch-file-unsupported", cause = Detail::from_phrase(cause)),
+            Self::OtherFile { file, advice } => detail!(
+                "watch-file-other",
+                file = Detail::from_phrase(file),
+                advice = Detail::from_phrase(advice)
+            ),
+            Self::UnreadNames(quote) => detail!("watch-file-unread-names", quote),
+            Self::Row { line, problem } => detail!("watch-file-row", line, quote = problem),
+            Self::Entry { id, problem } => detail!("watch-file-entry", id, quote = problem),
+            Self::AliasesWithoutList => detail!("watch-file-aliases-alone"),
+            Self::Workbook(quote) => detail!("watch-file-workbook-damaged", quote),
+            Self::Text(error) => error.detail(),
+            Self::Xml(error) => error.detail(),
+        }
+    }
 }
 
 impl From<XmlError> for ListError {
@@ -80,12 +93,19 @@ impl From<XmlError> for ListError {
 
 /// A [`ListError`] with the name of its file.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
-#[error("{file}: {error}")]
+#[error("{}", self.detail())]
 pub struct FileError {
     /// The name that the caller gave the file.
     pub file: String,
     /// The cause.
     pub error: ListError,
+}
+
+impl FileError {
+    /// Returns the message in translatable form.
+    pub fn detail(&self) -> Detail {
+        detail!("watch-file-error", file = self.file, cause = self.error.detail())
+    }
 }
 
 /// An invalid name or identifier query. An invalid query is never reported as "no hits".
@@ -100,4 +120,17 @@ pub enum QueryError {
         crate::MAX_NAME_CHARS
     )]
     TooLong,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn errors_have_message_ids() {
+        let (file, error) = ("sdn.csv".to_owned(), ListError::Empty);
+        let detail = FileError { file, error }.detail();
+        assert_eq!(detail.id(), "watch-file-error");
+        assert!(detail.find("watch-file-empty").is_some());
+    }
 }

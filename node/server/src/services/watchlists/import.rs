@@ -65,7 +65,9 @@ pub(super) async fn import(
     let parsed = parsed.await;
     let (version, parsed_lists, mut files) = parsed.ok_or_else(|| status::internal("reading the files failed"))?;
     let parsed_lists = parsed_lists.map_err(to_memory_error)?.map_err(|error| {
-        status::with_summary(invalid("files", error.to_string()), detail!("upload-document-unusable"))
+        // The summary remains if the detail is too long for a header.
+        let refusal = status::with_summary(invalid("files", error.to_string()), detail!("upload-document-unusable"));
+        status::with_facts(refusal, &error.detail())
     })?;
     let mut warnings = Vec::new();
     for (file, list) in &parsed_lists {
