@@ -7,6 +7,7 @@ use portcullis_domain::outcome::RefusalReason;
 use portcullis_personal::Record;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::job_service_server::JobService;
+use portcullis_wire::audience::Audience;
 use portcullis_wire::write::encode_applied;
 use portcullis_wire::{InvalidField, job, status, webhook};
 use tonic::{Request, Response, Status};
@@ -124,6 +125,10 @@ impl JobService for GrpcServices {
             .record_access(&rpc.caller, "readings", 0, detail)
             .await?;
         match self.core.personal.get(result.report).await? {
+            Lookup::Found(html) if self.core.reader(&rpc.caller).audience() != Audience::Customs => {
+                let html = without_cases(&String::from_utf8_lossy(&html)).into_bytes();
+                Ok(Response::new(pb::GetJobReportResponse { html: html.into() }))
+            }
             Lookup::Found(html) => Ok(Response::new(pb::GetJobReportResponse { html: html.into() })),
             Lookup::Erased => Err(not_found(detail!("job-report-expired", job = id))),
             Lookup::Missing => {
@@ -135,5 +140,39 @@ impl JobService for GrpcServices {
                 ))
             }
         }
+    }
+}
+
+/// Returns a training report without its X-ray images, its lists of files and its example cases.
+fn without_cases(report: &str) -> String {
+    const HEADING: &str = "<h2>";
+    const EXAMPLE_CELL: &str = "<td>insp-";
+    let sections = report.split(HEADING);
+    let sections = sections.filter(|section| !section.contains("<img") && !section.contains("<details"));
+    let report = Vec::from_iter(sections).join(HEADING);
+    let mut pieces = report.split(EXAMPLE_CELL);
+    let mut redacted = pieces.next().unwrap_or_default().to_owned();
+    for piece in pieces {
+        redacted.push_str("<td>–");
+        redacted.push_str(piece.trim_start_matches(|character: char| character.is_ascii_digit()));
+    }
+    redacted
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_report_without_cases_keeps_only_the_statistics() {
+        let report = concat!(
+            "<h1>Report</h1><h2>Held</h2><td>3</td><td>insp-17</td>",
+            r#"<h2>Examples</h2><figure><img src="data:image/jpeg;base64,AA"><figcaption>insp-18</figcaption></figure>"#,
+            "<h2>Policy</h2><p>62 %</p><h2>Files</h2><details><li>insp-19</li></details>",
+        );
+        assert_eq!(
+            without_cases(report),
+            "<h1>Report</h1><h2>Held</h2><td>3</td><td>–</td><h2>Policy</h2><p>62 %</p>"
+        );
     }
 }
