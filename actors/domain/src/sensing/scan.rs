@@ -258,6 +258,11 @@ impl Fingerprint {
         self.distance_either_way(other) <= MAX_DUPLICATE_DISTANCE
     }
 
+    /// Like [`Self::matches`], but close enough that no sketch has to confirm it.
+    pub(crate) fn matches_closely(&self, other: &Self) -> bool {
+        self.distance_either_way(other) <= MAX_UNCONFIRMED_DISTANCE
+    }
+
     fn distance_either_way(&self, other: &Self) -> u32 {
         self.distance(other).min(self.distance(&other.mirrored()))
     }
@@ -270,7 +275,7 @@ pub fn is_same_image(one: (&Fingerprint, Option<&ImageSketch>), other: (&Fingerp
     match one.1.zip(other.1).map(|(left, right)| left.likeness(right)) {
         Some(Likeness::SameExposure) => true,
         Some(Likeness::SameObjects) | None => one.0.matches(other.0),
-        Some(Likeness::Unrelated) => one.0.distance_either_way(other.0) <= MAX_UNCONFIRMED_DISTANCE,
+        Some(Likeness::Unrelated) => one.0.matches_closely(other.0),
     }
 }
 

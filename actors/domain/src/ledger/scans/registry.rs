@@ -215,9 +215,11 @@ impl Registry {
     /// original is never reported as a copy.
     pub(super) fn find_original(&self, scan: &Scan, no: InspectionNo) -> Option<InspectionNo> {
         let image = scan.image_identity()?;
-        let is_same = |slot: &Slot| {
-            let fingerprint = slot.fingerprint.as_ref();
-            fingerprint.is_some_and(|other| is_same_image((other, slot.sketch.as_ref()), image))
+        let is_same = |slot: &Slot| match (slot.fingerprint.as_ref(), slot.sketch.as_ref()) {
+            (None, _) => false,
+            // Most slots have lost their sketch. Among so many, an empty container would match loosely by chance.
+            (Some(other), None) if image.1.is_some() => other.matches_closely(image.0),
+            (Some(other), sketch) => is_same_image((other, sketch), image),
         };
         let mut matching: Vec<_> = self.slots.iter().filter(|(_, slot)| is_same(slot)).collect();
         // Only originals are indexed with a fingerprint. A match with this record or this inspection therefore means
@@ -419,6 +421,27 @@ mod tests {
     use crate::base::codec::{from_bytes, to_bytes};
     use crate::base::id::PassNo;
     use crate::sensing::scan::SketchRow;
+
+    #[test]
+    fn an_image_that_has_lost_its_sketch_needs_a_close_match() {
+        let (mut registry, container) = (Registry::default(), EquipmentId::new("MSKU1234565").unwrap());
+        let scan_of = |no: InspectionNo, differing_bytes: usize| {
+            let bytes = std::array::from_fn(|at| if at < differing_bytes { 0xff } else { 0 });
+            Scan::of_live_pass(LaneId(1), (no, PassNo(1)), container.clone(), Some(Fingerprint(bytes)))
+        };
+        let (old, new) = (InspectionNo(1), InspectionNo(2));
+        registry.index_scan(&scan_of(old, 0), (old, &container), Tier::Release, false);
+        let row = SketchRow {
+            positive: 1,
+            textured: u32::MAX,
+            faint: u32::MAX,
+        };
+        for (differing_bytes, has_sketch, is_copy) in [(12, true, true), (15, true, false), (15, false, true)] {
+            let mut scan = scan_of(new, differing_bytes);
+            scan.copy_clues.sketch = ImageSketch::new(vec![vec![row; 4]]).filter(|_| has_sketch);
+            assert_eq!(registry.find_original(&scan, new), is_copy.then_some(old));
+        }
+    }
 
     #[test]
     fn only_the_latest_sketches_are_kept_and_a_snapshot_restores_them() {
