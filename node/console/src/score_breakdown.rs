@@ -93,9 +93,9 @@ pub(crate) fn contributed_to_verdict(case: &pb::Inspection, evidence: &pb::Evide
         || reasons.any(|item| matches!(&item.reason, Some(Reason::Found(code)) if has_finding(code)))
 }
 
-/// Returns how many of the detector's marks on `image` are shown by default: none if the verdict on it is a release, and
-/// all if it added to a score that stops the container. Otherwise its own weight decides, as it does for an image
-/// analyst, who is not told the verdict.
+/// Returns how many of the detector's marks on `image` are shown by default: none if the verdict on it is a release
+/// that nothing has overtaken, and all if it added to a score that stops the container. Otherwise its own weight
+/// decides, as it does for an image analyst, who is not told the verdict.
 pub(crate) fn notable_mark_count(case: &pb::Inspection, image: &pb::Evidence) -> usize {
     let is_image = |index: &u32| case.evidence.get(*index as usize).is_some_and(|item| item == image);
     let verdict = explained_verdict(case).filter(|verdict| verdict.evidence.iter().any(is_image));
@@ -113,8 +113,13 @@ pub(crate) fn notable_mark_count(case: &pb::Inspection, image: &pb::Evidence) ->
         .into_iter()
         .max()
     });
+    let mut reviews = case.image_reviews.iter();
+    let is_in_doubt = matches!(
+        case.stage(),
+        pb::Stage::UnderReview | pb::Stage::Held | pb::Stage::Seized
+    ) || reviews.any(|review| review.outcome() == pb::ImageVerdict::Suspicious);
     match (verdict, weight) {
-        (Some(verdict), _) if verdict.tier() == pb::Tier::Release => 0,
+        (Some(verdict), _) if verdict.tier() == pb::Tier::Release && !is_in_doubt => 0,
         (Some(verdict), _) if verdict.reasons.iter().any(is_score) && contributed_to_verdict(case, image) => usize::MAX,
         (_, None | Some(ALL_MARKS_MILLI_DECIBANS..)) => usize::MAX,
         (_, Some(weight)) => usize::from(weight >= FIRST_MARK_MILLI_DECIBANS),

@@ -645,6 +645,15 @@ mod tests {
     }
 
     #[test]
+    fn a_release_verdict_hides_no_strong_marks_of_a_stopped_container() {
+        for stage in [pb::Stage::UnderReview, pb::Stage::Held, pb::Stage::Seized] {
+            let mut case = marked_case(9_000, Some(pb::Tier::Release));
+            case.set_stage(stage);
+            assert_eq!(contributing_mark_positions(&case).len(), 4, "{stage:?}");
+        }
+    }
+
+    #[test]
     fn minor_marks_are_folded_and_not_counted_as_anomalies() {
         let case = marked_case(9_000, Some(pb::Tier::Release));
         let scans = displayed_scans(&case);
