@@ -359,6 +359,8 @@ def train_and_read_the_report(office: Office) -> None:
         user.navigate("/policies")
         user.follow(say("training-report"))
         user.sees("h1", "trained-")
+        shows_cases = user.page.locator("img").count() > 0 or "insp-" in user.page.content()
+        assert shows_cases == (user is senior), "an administrator gets only the statistics"
         user.visit("/policies")
 
 
