@@ -64,8 +64,8 @@ async fn overview(api: ApiClient, frame: Frame) -> Response {
     let content = html! {
         h1 { (title) }
         div.cards {
-            section.panel { h2 { (say!("orders-title")) } (orders::form(&frame, &draft)) }
             section.panel { h2 { (say!("upload-list")) } (document::form(&draft)) }
+            section.panel { h2 { (say!("orders-title")) } (orders::form(&frame, &draft)) }
             section.panel { h2 { (say!("upload-exits")) } (gate_outs::form(&draft)) }
             section.panel { h2 { (say!("upload-scan")) } (scan::form(&frame, &draft, &scanners)) }
         }

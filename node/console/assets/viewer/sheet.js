@@ -52,7 +52,10 @@ export class Sheet {
     });
     for (const button of all(element, '[data-adopt]', HTMLButtonElement)) {
       button.hidden = false;
-      button.addEventListener('click', () => this.viewer.adopt(button.dataset.adopt ?? ''));
+      button.addEventListener('click', async () => {
+        await this.viewer.loaded;
+        this.viewer.adopt(button.dataset.adopt ?? '');
+      });
     }
     one(this.#form, '.go', HTMLButtonElement).disabled = false;
   }

@@ -67,7 +67,7 @@ pub(crate) async fn decide(
     let decision = Decision::from_form(fields).map_err(Status::invalid_argument)?;
     let overridden = check_against_case(api, inspection, &decision).await?;
     if fields.get("signed").is_empty() {
-        let summary = confirmation_page(&case_url, &decision, overridden.as_deref(), fields);
+        let summary = confirmation_page(frame, &case_url, &decision, overridden.as_deref(), fields);
         return Ok(frame.page(View::Queue, &say!("sign"), "", &summary));
     }
     // Each call needs its own request id, which must stay the same if the form is resubmitted.
@@ -218,7 +218,13 @@ async fn apply_non_ruling_action(
     }
 }
 
-fn confirmation_page(case_url: &str, decision: &Decision, overridden: Option<&str>, fields: &Fields) -> Markup {
+fn confirmation_page(
+    frame: &Frame,
+    case_url: &str,
+    decision: &Decision,
+    overridden: Option<&str>,
+    fields: &Fields,
+) -> Markup {
     let actions_in_field = |name: &str| {
         Vec::from_iter(
             fields
@@ -237,6 +243,7 @@ fn confirmation_page(case_url: &str, decision: &Decision, overridden: Option<&st
             }
             p.gap { (decision.action.four_eyes_consequence(&actions_in_field("first"), &actions_in_field("second"))) }
             @if let Some(overridden) = overridden { p.caution.gap { (overridden) } }
+            @if !frame.status.observe_only_lanes.is_empty() { p.caution.gap { (say!("signing-while-observing")) } }
             p.s.m.gap { (say!("signing-means")) }
             form.gap method="post" {
                 @for (name, value) in &fields.0 { input type="hidden" name=(name) value=(value); }
@@ -258,10 +265,26 @@ mod tests {
     }
 
     #[test]
+    fn signing_in_a_pilot_says_that_the_present_process_decides() {
+        let (mut frame, fields) = (Frame::default(), form("1", "Other, see text", "seen"));
+        let decision = Decision::from_form(&fields).unwrap();
+        let render = |frame: &Frame| confirmation_page(frame, "/case/1", &decision, None, &fields).into_string();
+        assert!(!render(&frame).contains("present process"));
+        frame.status.observe_only_lanes = vec![1];
+        assert!(render(&frame).contains("present process"));
+    }
+
+    #[test]
     fn escapes_user_input() {
         let fields = form("1", "Other, see text", "<script>alert(1)</script>");
-        let rendered =
-            confirmation_page("/case/1", &Decision::from_form(&fields).unwrap(), None, &fields).into_string();
+        let rendered = confirmation_page(
+            &Frame::default(),
+            "/case/1",
+            &Decision::from_form(&fields).unwrap(),
+            None,
+            &fields,
+        )
+        .into_string();
         assert!(
             !rendered.contains("<script>") && rendered.contains("&lt;script&gt;"),
             "{rendered}"

@@ -14,11 +14,11 @@ first-steps-senior = Abfertigungsleitung einladen
 first-steps-officer = Zweite Person für die Abfertigung einladen
     Manche Entscheidungen erfordern zwei Personen.
 first-steps-clerk = Festlegen, wer Listen hochlädt
-    Laden Sie jemanden für die Datenerfassung ein. Oder geben Sie einem Konto, etwa Ihrem eigenen, mit „Rollen ändern“ die Rolle Datenerfassung.
+    Laden Sie jemanden für die Datenerfassung ein. Um selbst hochzuladen, wählen Sie bei Ihrem Konto „Rollen ändern“ und dann Datenerfassung.
 first-steps-list = Eine Containerliste senden
     Die Datenerfassung sendet unter „Hochladen“ ein Manifest oder eine Tabelle.
 first-steps-scan = Einen dieser Container scannen
-    „Technik“ zeigt, wann der Scanner zuletzt einen Scan geliefert hat.
+    Der Scanner speichert sein Bild, nach dem Container benannt, in dem bei der Einrichtung genannten Ordner. Die Datenerfassung kann es auch unter „Hochladen“ senden. „Technik“ zeigt, wann es ankam.
 first-steps-decision = Einen Fall entscheiden lassen
     Die Abfertigung wertet den Scan unter „Bilder“ aus. Passt etwas nicht, entscheidet sie den Fall unter „Fälle“.
 first-steps-next = Weiter mit den vier Wochen des Pilotbetriebs

@@ -526,6 +526,7 @@ takes-two = Eine zweite Person muss ebenso entscheiden.
 check-and-sign = Prüfen und unterschreiben
 sign-this = Diese Entscheidung unterschreiben?
 signing-means = Ihre Entscheidung wird unter Ihrem Namen protokolliert und lässt sich nicht löschen.
+signing-while-observing = Auf einer Spur, die nur beobachtet, entscheidet das bisherige Verfahren über den Container. Geben Sie diese Entscheidung auch dorthin weiter.
 sign = Unterschreiben
 
 ## Cluster

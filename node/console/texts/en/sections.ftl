@@ -15,11 +15,11 @@ first-steps-senior = Invite a senior officer
 first-steps-officer = Invite a second officer
     Some decisions take two people.
 first-steps-clerk = Choose who uploads lists
-    Invite a clerk. Or give an account, such as your own, the role Clerk with Change roles.
+    Invite a clerk. To upload lists yourself, choose Change roles under your own account, and tick Clerk.
 first-steps-list = Send a list of containers
     The clerk sends a manifest or a spreadsheet under Uploads.
 first-steps-scan = Scan one of those containers
-    Equipment shows when the scanner last delivered a scan.
+    Let the scanner save its image, named after the container, in the folder that setup printed. A clerk can also send it under Uploads. Equipment shows when it arrived.
 first-steps-decision = Have a case decided
     An officer reads the scan under Reading. If something does not fit, they decide its case in the queue.
 first-steps-next = Continue with the pilot's four weeks

@@ -233,7 +233,7 @@ remedy-image-review = { $about ->
     [arbitration] Have a senior officer decide in the reading room.
     [expired] Look at the image on its case.
     [lowered] Check that this was intended.
-   *[other] Start duty under Reading, or ask another analyst to.
+   *[other] Have an officer or image analyst start duty under Reading.
 }
 remedy-record = Open the case, and have the container scanned again or the scanner's export corrected.
 remedy-refused = Have the sender correct the document and send it again, and check the containers that it names.
@@ -455,6 +455,7 @@ takes-two = A second officer must decide the same.
 check-and-sign = Check and sign
 sign-this = Sign this decision?
 signing-means = Your decision is logged under your name and cannot be deleted.
+signing-while-observing = On a lane that only observes, your present process decides what happens to the container. Tell it this decision too.
 sign = Sign
 
 ## Cluster

@@ -14,11 +14,11 @@ first-steps-senior = Invitar a un funcionario superior
 first-steps-officer = Invitar a un segundo funcionario
     Algunas decisiones requieren dos personas.
 first-steps-clerk = Elegir quién sube las listas
-    Invite a un auxiliar. O dé ese rol a una cuenta, por ejemplo la suya, con «Cambiar roles».
+    Invite a un auxiliar. Para subir las listas usted mismo, elija «Cambiar roles» en su cuenta y marque Auxiliar.
 first-steps-list = Enviar una lista de contenedores
     El auxiliar envía un manifiesto o una hoja de cálculo en «Subidas».
 first-steps-scan = Escanear uno de esos contenedores
-    La página «Equipos» muestra cuándo entregó el escáner su último escaneo.
+    Haga que el escáner guarde la imagen, con el número del contenedor como nombre, en la carpeta indicada en la instalación. Un auxiliar también puede enviarla en «Subidas». La página «Equipos» muestra cuándo llegó.
 first-steps-decision = Hacer que se decida un caso
     Un funcionario lee el escaneo en «Lectura». Si algo no concuerda, decide el caso en la cola.
 first-steps-next = Continuar con las cuatro semanas del piloto

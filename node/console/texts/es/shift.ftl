@@ -232,7 +232,7 @@ remedy-image-review = { $about ->
     [arbitration] Pida a un funcionario superior que decida en la sala de lectura.
     [expired] Mire la imagen en su caso.
     [lowered] Compruebe que fue intencionado.
-   *[other] Inicie el servicio en Lectura o pídaselo a otro analista.
+   *[other] Pida a un funcionario o analista de imágenes que inicie el servicio en Lectura.
 }
 remedy-record = Abra el caso y pida que se escanee de nuevo el contenedor o se corrija la exportación del escáner.
 remedy-refused = Pida al remitente que corrija el documento y lo reenvíe, y compruebe los contenedores que figuran en él.
@@ -454,6 +454,7 @@ takes-two = Un segundo funcionario debe decidir lo mismo.
 check-and-sign = Revisar y firmar
 sign-this = ¿Firmar esta decisión?
 signing-means = Su decisión se registra a su nombre y no se puede eliminar.
+signing-while-observing = En un carril que solo observa, rige su procedimiento actual sobre el contenedor. Comunique también esta decisión a sus responsables.
 sign = Firmar
 
 ## Cluster

@@ -14,11 +14,11 @@ first-steps-senior = Inviter un agent principal
 first-steps-officer = Inviter un second agent
     Certaines décisions exigent deux personnes.
 first-steps-clerk = Choisir qui téléverse les listes
-    Invitez un commis. Ou donnez le rôle de commis à un compte, par exemple le vôtre, avec « Modifier les rôles ».
+    Invitez un commis. Pour téléverser vous-même, choisissez « Modifier les rôles » sous votre compte, et cochez Commis.
 first-steps-list = Envoyer une liste de conteneurs
     Le commis envoie un manifeste ou un tableur sous « Téléversements ».
 first-steps-scan = Scanner l’un de ces conteneurs
-    La page « Équipements » indique quand le scanner a fourni son dernier scan.
+    Faites enregistrer l’image, au nom du conteneur, dans le répertoire indiqué à l’installation. Un commis peut aussi l’envoyer sous « Téléversements ». La page « Équipements » indique quand elle est arrivée.
 first-steps-decision = Faire trancher un dossier
     Un agent lit le scan sous « Lecture ». Si quelque chose ne concorde pas, il tranche le dossier dans la file d’attente.
 first-steps-next = Continuer avec les quatre semaines de la phase pilote

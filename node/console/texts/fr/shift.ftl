@@ -270,7 +270,7 @@ remedy-image-review = { $about ->
     [arbitration] Faites trancher un agent principal en salle de lecture.
     [expired] Regardez l’image dans son dossier.
     [lowered] Vérifiez que c’était voulu.
-   *[other] Prenez votre service sous Lecture, ou demandez-le à un autre analyste.
+   *[other] Faites prendre le service à un agent ou à un analyste d’images, sous Lecture.
 }
 remedy-record = Ouvrez le dossier, et faites scanner à nouveau le conteneur ou corriger l’export du scanner.
 remedy-refused = Faites corriger et renvoyer le document par son émetteur, et vérifiez les conteneurs qu’il mentionne.
@@ -526,6 +526,7 @@ takes-two = Un second agent doit prendre la même décision.
 check-and-sign = Vérifier et signer
 sign-this = Signer cette décision ?
 signing-means = Votre décision est inscrite au journal à votre nom et ne peut pas être supprimée.
+signing-while-observing = Sur une voie en observation seule, c’est votre procédure actuelle qui décide du conteneur. Transmettez-lui aussi cette décision.
 sign = Signer
 
 ## Cluster
