@@ -1,8 +1,7 @@
-//! The pages for requesting background jobs, and their shared job table.
+//! The table of background jobs, and the Equipment page, which requests backups.
 
 mod equipment;
-mod policy_settings;
-pub(crate) mod training;
+mod training_result;
 
 use axum::Router;
 use axum::routing::get;
@@ -27,26 +26,13 @@ pub(crate) fn routes() -> Router<Backend> {
     Router::new()
         .route(equipment::PAGE_PATH, get(equipment::page).post(equipment::submit))
         .route(equipment::LIVE_PATH, get(equipment::live))
-        .route(training::PAGE_PATH, get(crate::policies::page).post(training::submit))
-        .route(training::LIVE_PATH, get(training::live))
-        .route("/policies/training/{job}/report", get(training::report))
-        .merge(policy_settings::routes())
 }
 
-/// Renders the links at the top of the Policies page.
-pub(crate) fn setting_links(frame: &Frame) -> Markup {
-    html! {
-        @if frame.may_call("PolicyService/ActivatePolicy") {
-            div.tags { @for setting in policy_settings::Setting::ALL { a.btn href=(setting.path()) { (setting.title()) } } }
-        }
-    }
-}
-
-fn job_client(api: &ApiClient) -> JobServiceClient<ApiClient> {
+pub(crate) fn job_client(api: &ApiClient) -> JobServiceClient<ApiClient> {
     JobServiceClient::new(api.clone()).max_decoding_message_size(MAX_RESPONSE_BYTES)
 }
 
-async fn list_jobs(api: &ApiClient) -> Result<pb::ListJobsResponse, Status> {
+pub(crate) async fn list_jobs(api: &ApiClient) -> Result<pb::ListJobsResponse, Status> {
     Ok(job_client(api)
         .list_jobs(pb::ListJobsRequest {
             consistency: READ_AFTER_WRITE,
@@ -55,7 +41,7 @@ async fn list_jobs(api: &ApiClient) -> Result<pb::ListJobsResponse, Status> {
         .into_inner())
 }
 
-async fn cancel_job(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result<(), FormError> {
+pub(crate) async fn cancel_job(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result<(), FormError> {
     let jobs = list_jobs(api).await?.jobs;
     let job = jobs.iter().find(|job| job.id.to_string() == draft.get("job"));
     let job = job.ok_or_else(|| FormError::Input(say!("job-page-outdated")))?;
@@ -69,7 +55,7 @@ async fn cancel_job(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result
 }
 
 /// Renders the training jobs if `is_training` is set, and all other jobs otherwise.
-fn job_table(frame: &Frame, listed: &pb::ListJobsResponse, is_training: bool) -> Markup {
+pub(crate) fn job_table(frame: &Frame, listed: &pb::ListJobsResponse, is_training: bool) -> Markup {
     let jobs = Vec::from_iter(
         listed
             .jobs
@@ -98,7 +84,7 @@ fn job_table(frame: &Frame, listed: &pb::ListJobsResponse, is_training: bool) ->
                                     @if may_cancel && matches!(job.state(), pb::JobState::Queued | pb::JobState::Running) {
                                         " " button form="cancel-job" name="job" value=(job.id) { (say!("job-cancel")) }
                                     }
-                                    (training::render_result(frame, job))
+                                    (training_result::render(frame, job))
                                 }
                             }
                         }
@@ -111,7 +97,7 @@ fn job_table(frame: &Frame, listed: &pb::ListJobsResponse, is_training: bool) ->
 
 /// Renders the form that the table's cancel buttons submit. It is outside the table because its random request id would
 /// change the table's markup on every poll.
-fn cancel_form(page: &str) -> Markup {
+pub(crate) fn cancel_form(page: &str) -> Markup {
     html! { form id="cancel-job" method="post" action=(page) { (request_id_field()) input type="hidden" name="do" value="cancel"; } }
 }
 

@@ -101,7 +101,6 @@ mod readings;
 mod recovery;
 mod report;
 mod reports;
-mod rollout;
 mod scans;
 mod score_breakdown;
 mod search;
@@ -171,8 +170,6 @@ pub fn router(backend: Backend) -> Router {
         .route("/alarms", get(alarms::page).post(alarms::acknowledge_or_shelve))
         .route("/alarms/together", post(alarms::acknowledge_together))
         .route("/alarms/instruction", post(alarms::set_instruction))
-        .route("/policies", get(policies::page).post(policies::reset_chart))
-        .route("/policies/{digest}", get(policies::comparison_page))
         .route("/cluster", get(cluster::page))
         .route("/cluster/{node}/{what}", post(cluster::apply_node_action))
         .route("/live/cluster", get(cluster::live))
@@ -198,7 +195,7 @@ pub fn router(backend: Backend) -> Router {
         .merge(reading_room::routes())
         .merge(viewer::images::routes())
         .merge(recovery::routes())
-        .merge(rollout::routes())
+        .merge(policies::routes())
         .merge(pilot::routes())
         .merge(reports::routes())
         .with_state(backend)

@@ -1,12 +1,19 @@
 //! The Policies page: candidates and their trial run, training, drift charts and the list of policies. A second page
 //! compares a policy with the active one.
 
+mod rollout;
+mod settings;
+mod training;
+
+use axum::Router;
 use axum::extract::{Form, Path, Query};
 use axum::response::{IntoResponse, Redirect, Response};
+use axum::routing::get;
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use tonic::Status;
 
+use crate::Backend;
 use crate::api_client::ApiClient;
 use crate::controls::{FormDraft, forbidden};
 use crate::form::Fields;
@@ -17,17 +24,37 @@ use crate::frame::{Frame, View, load_error_page, refusal_page, request_id_field,
 use crate::language::say;
 use crate::verdict::reason_sentence;
 
-pub(crate) const PAGE_PATH: &str = "/policies";
+const PAGE_PATH: &str = "/policies";
 /// The number of drift charts shown initially. The rest are in a collapsed section.
 const VISIBLE_CHARTS: usize = 12;
 
-pub(crate) async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
+pub(crate) fn routes() -> Router<Backend> {
+    Router::new()
+        .route(PAGE_PATH, get(page).post(reset_chart))
+        .route("/policies/{digest}", get(comparison_page))
+        .route(training::PAGE_PATH, get(page).post(training::submit))
+        .route(training::LIVE_PATH, get(training::live))
+        .route("/policies/training/{job}/report", get(training::report))
+        .merge(rollout::routes())
+        .merge(settings::routes())
+}
+
+/// Renders the links at the top of the Policies page.
+fn setting_links(frame: &Frame) -> Markup {
+    html! {
+        @if frame.may_call("PolicyService/ActivatePolicy") {
+            div.tags { @for setting in settings::Setting::ALL { a.btn href=(setting.path()) { (setting.title()) } } }
+        }
+    }
+}
+
+async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
     let draft = FormDraft::new(query);
     show(&api, &frame, &draft, &draft).await
 }
 
 /// Renders the page with the input to its rollout forms and its training form.
-pub(crate) async fn show(api: &ApiClient, frame: &Frame, rollout: &FormDraft, training: &FormDraft) -> Response {
+async fn show(api: &ApiClient, frame: &Frame, rollout: &FormDraft, training: &FormDraft) -> Response {
     let title = say!("policies");
     if !frame.may_call("PolicyService/ListPolicies") {
         return forbidden(frame, View::Policies, &title);
@@ -39,16 +66,16 @@ pub(crate) async fn show(api: &ApiClient, frame: &Frame, rollout: &FormDraft, tr
     let (mut sections, mut live_url) = (Vec::new(), "");
     if frame.may_call("RolloutService/GetRollout") {
         let (rollout, training) = tokio::join!(
-            Box::pin(crate::rollout::section(api, frame, rollout)),
-            Box::pin(crate::jobs::training::section(api, frame, training))
+            Box::pin(rollout::section(api, frame, rollout)),
+            Box::pin(training::section(api, frame, training))
         );
         if training.is_ok() {
-            live_url = crate::jobs::training::LIVE_PATH;
+            live_url = training::LIVE_PATH;
         }
         sections.extend([rollout, training]);
     }
     let content = html! {
-        header.page-head { h1 { (title) } (crate::jobs::setting_links(frame)) }
+        header.page-head { h1 { (title) } (setting_links(frame)) }
         @if let Some(error) = &rollout.error { (error.render()) }
         // These sections need a quorum. The rest of the page works without one.
         @for section in &sections {
@@ -171,7 +198,7 @@ fn drift_row(frame: &Frame, chart: &pb::DriftChart, limit: u32) -> Markup {
 }
 
 /// Shows how a stored policy would have assessed recent containers, compared with the active policy.
-pub(crate) async fn comparison_page(api: ApiClient, frame: Frame, Path(digest): Path<String>) -> Response {
+async fn comparison_page(api: ApiClient, frame: Frame, Path(digest): Path<String>) -> Response {
     match compare_with_active(&api, &digest).await {
         Ok((name, comparison)) => frame.page(View::Policies, &name, "", &differences(&name, &comparison)),
         Err(status) => refusal_page(&status, PAGE_PATH),
@@ -242,7 +269,7 @@ fn differences(name: &str, comparison: &pb::TryPolicyResponse) -> Markup {
 }
 
 /// Resets a drift chart after its alarm has been investigated.
-pub(crate) async fn reset_chart(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(String, String)>>) -> Response {
+async fn reset_chart(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(String, String)>>) -> Response {
     let fields = Fields(fields);
     let request = pb::ResetChartRequest {
         context: frame.request_context(fields.get("request"), ""),

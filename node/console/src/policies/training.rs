@@ -7,18 +7,17 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use tonic::Status;
 
-use super::{cancel_form, cancel_job, job_client, job_table, list_jobs};
 use crate::api_client::ApiClient;
 use crate::controls::{FormDraft, FormError, forbidden};
-use crate::formatting::hex;
 use crate::frame::{Frame, View, load_error_page, refusal_page};
-use crate::input_format::{parse_decimal, ppm_as_percent};
+use crate::input_format::parse_decimal;
+use crate::jobs::{cancel_form, cancel_job, job_client, job_table, list_jobs};
 use crate::language::say;
 use crate::policies;
 
 /// Receives this section's forms. A GET request shows the Policies page.
 pub(super) const PAGE_PATH: &str = "/policies/training";
-pub(crate) const LIVE_PATH: &str = "/live/training";
+pub(super) const LIVE_PATH: &str = "/live/training";
 const DEFAULT_HOLD_RATE_PERCENT: &str = "10";
 /// The report's HTML comes from the worker, so it is sandboxed: a separate origin, and no scripts, forms or network
 /// access.
@@ -88,7 +87,7 @@ async fn apply_form(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result
     Ok(())
 }
 
-pub(crate) async fn section(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result<Markup, Status> {
+pub(super) async fn section(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result<Markup, Status> {
     let jobs = list_jobs(api).await?;
     let rate = match draft.get("hold_rate") {
         "" => DEFAULT_HOLD_RATE_PERCENT,
@@ -116,53 +115,9 @@ pub(crate) async fn section(api: &ApiClient, frame: &Frame, draft: &FormDraft) -
     })
 }
 
-/// Formats a share as a percentage, rounded to one decimal.
-fn rounded_percent(ppm: u32) -> String {
-    ppm_as_percent(ppm.saturating_add(500) / 1000 * 1000)
-}
-
-/// Renders a trained policy's measured hold rate, with links to its report and rollout.
-pub(super) fn render_result(frame: &Frame, job: &pb::Job) -> Markup {
-    let Some(result) = &job.result else { return html! {} };
-    let evaluation = result.evaluation.clone().unwrap_or_default();
-    let compliant_count = evaluation.honest;
-    let interval = evaluation.interval.unwrap_or_default();
-    let [low, high] = [interval.low_ppm, interval.high_ppm].map(rounded_percent);
-    html! {
-        p { (say!("training-result", held = evaluation.held, total = compliant_count, low = low, high = high)) }
-        p {
-            @if frame.may_call("JobService/GetJobReport") {
-                a href=(format!("{PAGE_PATH}/{}/report", job.id)) { (say!("training-report")) }
-            } @else { span.m { (say!("training-report-restricted")) } }
-            // The query makes the browser load the page again, because the candidate is newer than the open page.
-            " · " a href=(format!("/policies?job={}#policy-{}", job.id, hex(&result.policy_sha256))) { (say!("training-roll-out")) }
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn an_interval_is_shown_to_one_decimal() {
-        assert_eq!([76_676, 400_012].map(rounded_percent), ["7.7 %", "40 %"]);
-    }
-
-    #[test]
-    fn report_link_requires_permission() {
-        let job = pb::Job {
-            id: 7,
-            result: Some(pb::TrainingResult::default()),
-            ..Default::default()
-        };
-        let is_offered = |method: &str| {
-            render_result(&Frame::for_test("ana", &[method]), &job)
-                .into_string()
-                .contains("/policies/training/7/report")
-        };
-        assert!(is_offered("JobService/GetJobReport") && !is_offered("JobService/RequestTraining"));
-    }
 
     #[test]
     fn unknown_action_does_not_start_training() {
