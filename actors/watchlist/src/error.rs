@@ -121,16 +121,3 @@ pub enum QueryError {
     )]
     TooLong,
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn errors_have_message_ids() {
-        let (file, error) = ("sdn.csv".to_owned(), ListError::Empty);
-        let detail = FileError { file, error }.detail();
-        assert_eq!(detail.id(), "watch-file-error");
-        assert!(detail.find("watch-file-empty").is_some());
-    }
-}

@@ -331,3 +331,11 @@ fn shrinking_by_over_ten_percent_is_suspicious() {
     truncated.entries.pop();
     assert!(suspicious_shrinkage(&[large.clone(), complete], &[large, truncated]).is_some());
 }
+
+#[test]
+fn errors_have_message_ids() {
+    let (file, error) = ("sdn.csv".to_owned(), ListError::Empty);
+    let detail = portcullis_watchlist::FileError { file, error }.detail();
+    assert_eq!(detail.id(), "watch-file-error");
+    assert!(detail.find("watch-file-empty").is_some());
+}
