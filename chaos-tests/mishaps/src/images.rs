@@ -1,7 +1,9 @@
 //! Derives each truck's X-ray image from the two samples.
 
 use std::collections::BTreeMap;
+use std::f64::consts::PI;
 use std::io::Cursor;
+use std::ops::Range;
 
 use anyhow::{Context as _, Result};
 use portcullis_scans::noise::SeededRng;
@@ -12,6 +14,8 @@ use crate::traffic::Record;
 
 const HONEST: &[u8] = include_bytes!("../../../docs/samples/honest.png");
 const HIDDEN: &[u8] = include_bytes!("../../../docs/samples/hidden.png");
+/// The columns of the samples' container.
+const CONTAINER: Range<usize> = 256..865;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Picture {
@@ -21,11 +25,17 @@ struct Picture {
     /// Only the rows above the load remain.
     is_cropped: bool,
     is_dark: bool,
+    has_uneven_speed: bool,
 }
 
 /// A cache of PNG files.
 #[derive(Debug, Default)]
-pub(crate) struct Images(BTreeMap<Picture, Vec<u8>>);
+pub(crate) struct Images {
+    files: BTreeMap<Picture, Vec<u8>>,
+    /// The truck that drives at an uneven speed. All images share the sample's noise, so a real node, which also
+    /// compares their sketches, would take the second one for a copy.
+    pub(crate) uneven_truck: Option<usize>,
+}
 
 impl Images {
     pub(crate) fn file(&mut self, record: &Record) -> Result<Vec<u8>> {
@@ -41,11 +51,12 @@ impl Images {
             has_two_containers: shown.truck_is(TruckFault::TwoContainers),
             is_cropped: fault == Some(FieldFault::Coarse),
             is_dark: record.device_is(DeviceFault::Faulty),
+            has_uneven_speed: self.uneven_truck == Some(shown.truck.id),
         };
-        if let Some(file) = self.0.get(&picture) {
+        if let Some(file) = self.files.get(&picture) {
             return Ok(file.clone());
         }
-        Ok(self.0.entry(picture).or_insert(picture.encode()?).clone())
+        Ok(self.files.entry(picture).or_insert(picture.encode()?).clone())
     }
 }
 
@@ -56,11 +67,23 @@ fn decode_rows(file: &[u8]) -> Result<Vec<Vec<u8>>> {
     Ok(pixels.chunks(width).map(<[u8]>::to_vec).collect())
 }
 
+/// Moves the middle of a row by up to 20 pixels, and leaves its ends in place.
+fn vary_speed(row: &mut [u8]) {
+    let even = row.to_vec();
+    for (x, pixel) in row.iter_mut().enumerate() {
+        *pixel = even[x + (20.0 * (PI * x as f64 / even.len() as f64).sin()) as usize];
+    }
+}
+
 impl Picture {
     fn encode(self) -> Result<Vec<u8>> {
         let mut rows = decode_rows(if self.has_object { HIDDEN } else { HONEST })?;
+        // The other sample already has an uneven speed.
+        if self.has_uneven_speed && !self.has_object {
+            rows.iter_mut().for_each(|row| vary_speed(&mut row[CONTAINER]));
+        }
         if self.has_two_containers {
-            // Each short container consists of the two ends of the long one, which spans columns 256 to 865.
+            // Each short container consists of the two ends of the long one.
             for (row, honest) in rows.iter_mut().zip(decode_rows(HONEST)?) {
                 *row = [&honest[..406], &honest[715..873], &row[256..406], &row[715..]].concat();
             }

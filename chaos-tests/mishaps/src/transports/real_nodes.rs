@@ -79,6 +79,7 @@ impl TransportStory {
     /// Draws a seed's story, and plays it in this process.
     pub fn prepare(seed: u64) -> Result<Self> {
         let (mut story, mut runner) = (draw(seed), Runner::new(Version::NEWEST)?);
+        runner.images.uneven_truck = Some(SUSPECT);
         let mut outcome = outcome(&mut runner, &story)?;
         // Only a copy of the ledger can try a release without changing the case.
         outcome.retain(|line| !line.ends_with("needs one officer"));
