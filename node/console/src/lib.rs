@@ -18,7 +18,6 @@
 //! | `today`, `lanes`, `queue`, `case`, `cluster`, `policies`, `log`, `alarms` | one view each |
 //! | `examinations`, `targeting`, `search`, `reports`, `vessels`, `bills`, `recovery` | one area each, with its own routes |
 //! | `uploads`, `multipart` | uploading lists, scans, gate-outs and watch lists; forms with files |
-//! | `rollout` | the candidates and trial run on the Policies page |
 //! | `jobs` | scanners and backups; policy training; the share of images that a second analyst reads |
 //! | `mail` | the settings for e-mail about urgent alarms |
 //! | `controls`, `input_format` | forms that preserve their input; parsing of entered dates and numbers |
