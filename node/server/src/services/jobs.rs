@@ -7,13 +7,13 @@ use portcullis_domain::outcome::RefusalReason;
 use portcullis_personal::Record;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::job_service_server::JobService;
-use portcullis_wire::audience::Audience;
 use portcullis_wire::write::encode_applied;
 use portcullis_wire::{InvalidField, job, status, webhook};
 use tonic::{Request, Response, Status};
 
 use super::request::refusal_status;
 use super::{GrpcServices, LedgerRead, READ_RETRY_DELAY, RpcContext};
+use crate::access::methods::CUSTOMS_ROLES;
 use crate::personal::{Kind, Lookup};
 
 impl GrpcServices {
@@ -125,7 +125,7 @@ impl JobService for GrpcServices {
             .record_access(&rpc.caller, "readings", 0, detail)
             .await?;
         match self.core.personal.get(result.report).await? {
-            Lookup::Found(html) if self.core.reader(&rpc.caller).audience() != Audience::Customs => {
+            Lookup::Found(html) if !self.core.access.has_role(&rpc.caller, CUSTOMS_ROLES) => {
                 let html = without_cases(&String::from_utf8_lossy(&html)).into_bytes();
                 Ok(Response::new(pb::GetJobReportResponse { html: html.into() }))
             }
