@@ -13,6 +13,7 @@ use super::PersonalData;
 const FETCH_INTERVAL: Duration = Duration::from_secs(10);
 
 impl PersonalData {
+    #[allow(clippy::disallowed_methods, reason = "a simulated node has no real data directory")]
     pub(super) fn local_wrapping_key(&self) -> Option<RecoveryKey> {
         let path = self.0.real_data_dir.as_ref()?.join(WRAPPING_KEY_FILE);
         std::fs::read_to_string(path).ok()?.parse().ok()
