@@ -193,7 +193,11 @@ async fn backup_under_load_restores_with_the_same_node_id() {
     let checked = run(&["check-backup"], &[("--from", &backup_dir)]).await.ok_json();
     assert_eq!(checked["log_root"], backup["log_root"]);
     let size = backup["log_size"].as_u64().unwrap();
-    let last_backed_up_event = cluster.events(2, size - 1, size).await;
+    let mut last_backed_up_event = cluster.events(2, size - 1, size).await;
+    // It may be the release, which a restored cluster withholds while it is frozen.
+    for event in &mut last_backed_up_event {
+        event.may_leave = event.may_leave.map(|_| false);
+    }
     cluster.kill_all().await;
 
     let address = crate::support::free_port().unwrap();
