@@ -38,6 +38,8 @@ SAMPLE_CONTAINER, CLEAN_CONTAINER = "MSKU1234565", "MSKU1234570"
 WIDTH, SCALE = 1040, 1.5
 # From this width on, a case has its form at the side, and the image tools fit one row.
 WIDE = 1190
+# The top bar lists all its sections.
+DESKTOP = 1280
 # `Timeouts::Short` of timeouts.rs, so that a busy machine causes no election.
 TIMEOUTS = {"HEARTBEAT_MS": "100", "ELECTION_MIN_MS": "400", "ELECTION_MAX_MS": "600"}
 
@@ -190,6 +192,7 @@ def supervision(album: Album, officer: Officer, supervisor: Officer) -> None:
         ("search", "/search?q=coffee", ["header.bar", "#results tbody tr >> nth=5"]),
         ("reports", "/reports/kpi", ["article > h2", "article section [role=img][aria-label^=Chart]"]),
     ]:
+        resize(supervisor, DESKTOP if "header.bar" in selectors else WIDTH, 800)
         supervisor.visit(path)
         album.crop(name, supervisor.page, *selectors, margin=6)
     supervisor.visit("/reports/analysts")
@@ -218,8 +221,10 @@ def operations(album: Album, demo: Demo, operator: Officer) -> None:
     demo.run("cluster", "wait", "--timeout", "120s")
     wait_for(operator, "/cluster", "h1", "All 3 nodes are up")
     album.crop("cluster", operator.page, "h1", "main table")
-    operator.visit("/lanes")
-    album.crop("lanes", operator.page, "header.bar", "#wall", margin=6)
+    resize(operator, DESKTOP, 800)
+    wait_for(operator, "/lanes", "#lane-3", "Scanning")
+    album.crop("lanes", operator.page, "header.bar", "#lane-3", margin=0)
+    resize(operator, WIDTH, 800)
     demo.run("drill", "run", "leader-lost", "--to", "reports")
     [report] = (demo.folder / "reports").glob("*leader-lost*.html")
     operator.page.goto(report.as_uri())
