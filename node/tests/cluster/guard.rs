@@ -103,6 +103,11 @@ async fn assert_console_is_limited(port: &TestSeaport) {
                 .map(|part| if part.starts_with('{') { "1" } else { part }),
         )
         .join("/");
+        // A malformed digest would be refused before the node checks the role.
+        let path = match route.starts_with("/image") {
+            true => format!("{path}?digest={}", "00".repeat(32)),
+            false => path,
+        };
         for arguments in [&[][..], &["--http1.1", "-drequest=1&verdict=IMAGE_VERDICT_CLEAR"]] {
             if let Some(response) = fetch_unless_refused(port, &path, arguments).await {
                 allowed.push(format!("{route} {}", http_status(&response)));
