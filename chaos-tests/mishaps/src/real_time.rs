@@ -63,6 +63,7 @@ impl RealTimeStory {
             .find_map(draw_if_suitable)
             .context("no seed is suitable")?;
         let mut runner = Runner::new(Version::NEWEST)?;
+        runner.images.uneven_truck = Some(SUSPECT);
         let ledger = runner.play(&story, &[])?.ledger;
         let announced = ledger
             .inspections_from(InspectionNo(0))
