@@ -1,12 +1,11 @@
 //! Helpers shared by both gateways: state directory I/O and a polling loop that retries after failures.
 
-use std::fs::{self, DirBuilder, File};
+use std::fs::{self, DirBuilder, File, TryLockError};
 use std::io::{self, Write as _};
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
 use std::path::Path;
 use std::time::Duration;
 
-use fs4::fs_std::FileExt;
 use portcullis_command::failure::Failure;
 use portcullis_command::files;
 use portcullis_command::output::print_stderr;
@@ -79,9 +78,12 @@ pub(crate) fn lock_state_dir(state_dir: &Path) -> Result<File, Failure> {
     create_private_dir(state_dir)?;
     let path = state_dir.join(".lock");
     let file = io_context(&path, "open the file", File::create(&path))?;
-    match io_context(&path, "lock the file", FileExt::try_lock_exclusive(&file))? {
-        true => Ok(file),
-        false => Err(files::failure(state_dir, "another gateway uses this state directory").with_hint("stop it first")),
+    match file.try_lock() {
+        Ok(()) => Ok(file),
+        Err(TryLockError::WouldBlock) => {
+            Err(files::failure(state_dir, "another gateway uses this state directory").with_hint("stop it first"))
+        }
+        Err(TryLockError::Error(error)) => io_context(&path, "lock the file", Err(error)),
     }
 }
 

@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use anyhow::{Context, bail};
 use ed25519_dalek::SigningKey;
-use fs4::fs_std::FileExt;
 use portcullis_client::loopback::allocate_addresses;
 use portcullis_config::PortClock;
 use portcullis_domain::id::{ClusterId, DeviceId, LaneId};
@@ -69,7 +68,7 @@ impl Cluster {
         let dir = &spec.dir;
         std::fs::create_dir_all(dir).with_context(|| format!("--dir: creating {}", dir.display()))?;
         let lock = File::create(dir.join("lock")).with_context(|| format!("--dir: writing to {}", dir.display()))?;
-        if !lock.try_lock_exclusive().unwrap_or(false) {
+        if lock.try_lock().is_err() {
             bail!(
                 "another demo is running in {}; stop it, or choose another directory with --dir",
                 dir.display()

@@ -5,7 +5,6 @@ use std::net::TcpStream;
 use std::path::Path;
 use std::time::Duration;
 
-use fs4::fs_std::FileExt;
 use serde_json::Value;
 
 use crate::support::{Demo, Timeouts, portcullis, portcullis_with_timeouts};
@@ -253,5 +252,5 @@ async fn demo_locks_its_directory_and_sigint_stops_all_nodes() {
 
 /// A node holds this lock as long as its process lives.
 fn is_unlocked(lock: &Path) -> bool {
-    File::open(lock).unwrap().try_lock_exclusive().unwrap()
+    File::open(lock).unwrap().try_lock().is_ok()
 }

@@ -6,13 +6,11 @@
 use std::fmt;
 use std::fs::{self, File};
 use std::io::{self, Read, Seek, SeekFrom, Write};
-use std::os::unix::fs::FileExt as UnixFileExt;
+use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
-
-use fs4::fs_std::FileExt;
 
 /// The file system operations needed for durable storage. All calls block.
 pub trait Disk: fmt::Debug + Send + Sync + 'static {
@@ -173,7 +171,8 @@ impl Disk for StdDisk {
     }
 
     fn space(&self, folder: &Path) -> io::Result<(u64, u64)> {
-        Ok((fs4::available_space(folder)?, fs4::total_space(folder)?))
+        let disk = rustix::fs::statvfs(folder)?;
+        Ok((disk.f_bavail * disk.f_frsize, disk.f_blocks * disk.f_frsize))
     }
 
     fn create_dir_all(&self, path: &Path) -> io::Result<()> {
@@ -266,10 +265,8 @@ impl Disk for StdDisk {
 
     fn lock(&self, path: &Path) -> io::Result<Lock> {
         let file = File::options().create(true).truncate(false).write(true).open(path)?;
-        match FileExt::try_lock_exclusive(&file)? {
-            true => Ok(Lock::new(file)),
-            false => Err(io::ErrorKind::WouldBlock.into()),
-        }
+        file.try_lock()?;
+        Ok(Lock::new(file))
     }
 }
 
@@ -288,7 +285,7 @@ impl RandomAccess for File {
         let mut bytes = vec![0; length];
         let mut filled = 0;
         while filled < length {
-            match UnixFileExt::read_at(self, &mut bytes[filled..], offset + filled as u64) {
+            match FileExt::read_at(self, &mut bytes[filled..], offset + filled as u64) {
                 Ok(0) => break,
                 Ok(n) => filled += n,
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
