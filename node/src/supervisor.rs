@@ -5,11 +5,11 @@
 
 use std::ffi::OsStr;
 use std::io;
-use std::os::linux::net::SocketAddrExt as _;
 use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::time::Duration;
 
+use portcullis_local::os;
 use portcullis_server::process::Process;
 
 /// Sends watchdog keep-alives for as long as the runtime is polling tasks. Returns immediately if no watchdog is
@@ -60,7 +60,7 @@ pub(crate) fn report_readiness(process: &Process) {
 /// Sends a message to `socket`, which is a path or, with a leading `@`, an abstract socket name.
 fn notify(message: &str, socket: &OsStr) -> io::Result<()> {
     let address = match socket.as_bytes() {
-        [b'@', name @ ..] => SocketAddr::from_abstract_name(name)?,
+        [b'@', name @ ..] => os::abstract_socket(name)?,
         _ => SocketAddr::from_pathname(socket)?,
     };
     UnixDatagram::unbound()?
@@ -68,7 +68,7 @@ fn notify(message: &str, socket: &OsStr) -> io::Result<()> {
         .map(drop)
 }
 
-#[cfg(test)]
+#[cfg(all(test, target_os = "linux"))]
 mod tests {
     use super::*;
 
@@ -80,7 +80,7 @@ mod tests {
         let listeners = [
             (UnixDatagram::bind(&path).unwrap(), path.into_os_string()),
             (
-                UnixDatagram::bind_addr(&SocketAddr::from_abstract_name(&name).unwrap()).unwrap(),
+                UnixDatagram::bind_addr(&os::abstract_socket(name.as_bytes()).unwrap()).unwrap(),
                 format!("@{name}").into(),
             ),
         ];

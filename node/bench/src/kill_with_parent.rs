@@ -7,14 +7,15 @@ use std::os::unix::process::CommandExt;
 use std::process::Command;
 
 use anyhow::{Context, bail};
-use rustix::process::{Signal, getppid, set_parent_process_death_signal};
+use portcullis_local::os;
+use rustix::process::{Signal, getppid};
 
-/// Replaces this process with `command`. The kernel kills it when the parent process `parent_pid` exits.
+/// Replaces this process with `command`. On Linux, the kernel kills it when the parent process `parent_pid` exits.
 ///
 /// # Errors
 /// Fails if the command cannot be executed, or `parent_pid` is not the live parent of this process.
 pub(super) fn run(parent_pid: u32, command: &[OsString]) -> anyhow::Result<Infallible> {
-    set_parent_process_death_signal(Some(Signal::KILL)).context("setting the parent death signal")?;
+    os::signal_on_parent_exit(Signal::KILL).context("setting the parent death signal")?;
     // No signal is sent if the parent exited before the call above.
     if getppid().map(|pid| pid.as_raw_nonzero().get().unsigned_abs()) != Some(parent_pid) {
         bail!("process {parent_pid} is not the parent process, or has exited");

@@ -7,11 +7,13 @@
 //! | [`simulated_port`] | simulated devices and a terminal system that use the public API |
 //! | [`certificates`] | certificates for local nodes |
 //! | [`link`] | a slow link to a standby |
+//! | [`os`] | the system calls that only Linux has, with fallbacks |
 //! | [`process`] | starts, kills, pauses and stops node processes |
 
 pub mod certificates;
 pub mod cluster;
 mod compat;
 pub mod link;
+pub mod os;
 pub mod process;
 pub mod simulated_port;

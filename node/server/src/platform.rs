@@ -242,11 +242,13 @@ impl AsyncWrite for LimitedStream {
 /// Raises the soft limit on open files to the hard limit.
 pub fn raise_file_limit() {
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
-    if current != maximum {
+    // macOS reports no hard limit, but older versions refuse a soft limit above OPEN_MAX. Linux always has one.
+    let wanted = maximum.unwrap_or(10_240);
+    if current.is_some_and(|current| current < wanted) {
         let raised = setrlimit(
             Resource::Nofile,
             Rlimit {
-                current: maximum,
+                current: Some(wanted),
                 maximum,
             },
         );

@@ -1,10 +1,11 @@
 //! `portcullis log tiles`: exports the decision log as static files in the c2sp.org/tlog-tiles format.
 
-use std::fs::{self, DirBuilder, File};
+use std::fs::{self, DirBuilder};
 use std::io;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::Path;
 
+use portcullis_local::os;
 use portcullis_proto::v1;
 use portcullis_tlog::tile::{Tile, Tiler, WIDTH};
 use portcullis_tlog::{Checkpoint, Error};
@@ -67,9 +68,9 @@ pub(super) async fn write(cluster: &Cluster, output: &mut Output, directory: &Pa
             write_atomically(&directory.join(tile.path()), &content)?;
         }
         write_atomically(&directory.join("key-chain"), chain.to_string().as_bytes())?;
-        rustix::fs::syncfs(File::open(directory)?)?;
+        os::sync_tree(directory)?;
         write_atomically(&checkpoint_file, signed.to_string().as_bytes())?;
-        rustix::fs::syncfs(File::open(directory)?).map_err(io::Error::from)
+        os::sync_tree(directory)
     };
     finish().map_err(cannot_write)?;
     for tile in Tile::partial_tiles(previous_size) {

@@ -2,7 +2,8 @@
 
 use std::time::{Duration, Instant};
 
-use rustix::process::{Pid, Signal, kill_process, set_parent_process_death_signal};
+use portcullis_local::os;
+use rustix::process::{Pid, Signal, kill_process};
 use tokio::process::{Child, Command};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
@@ -26,7 +27,7 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(30);
 pub(crate) fn stop_with_supervisor() {
     let parent = std::os::unix::process::parent_id().to_string();
     if std::env::var(SUPERVISOR_VARIABLE).is_ok_and(|supervisor| supervisor == parent) {
-        let _ = set_parent_process_death_signal(Some(Signal::TERM));
+        let _ = os::signal_on_parent_exit(Signal::TERM);
     }
 }
 

@@ -75,7 +75,7 @@ versions! {
     4 V4 "0.4.0" "Every container release is checked against the same release conditions.",
     5 V5 "0.5.0" "Scans and reports are stored as separate records.",
     6 V6 "0.6.0" "Installed scanners belong to lanes.",
-    7 V7 "0.7.0" "Rules read typed facts instead of sentences. Open to change until 0.7.0 is released.",
+    7 V7 "0.7.0" "Rules read typed facts instead of sentences.",
 }
 
 rules! {

@@ -11,7 +11,7 @@ use anyhow::{Context as _, ensure};
 use portcullis_command::failure::Exit;
 use portcullis_command::global::{GlobalOptions, print_document};
 use portcullis_command::time;
-use rustix::fs::inotify;
+use portcullis_local::os;
 use serde::Serialize;
 use serde_json::json;
 use tokio::process::{Child, Command};
@@ -186,10 +186,7 @@ async fn measure(harness: &mut Harness, args: &ScanBenchArgs, images: &[PathBuf]
     let mut gateway = start_gateway(&node, &dir, "large").await?;
     let pid = gateway.id().context("the gateway has exited")?;
 
-    let mut open_events = File::from(inotify::init(
-        inotify::CreateFlags::NONBLOCK | inotify::CreateFlags::CLOEXEC,
-    )?);
-    inotify::add_watch(&open_events, folder.join(MARKER_DIR), inotify::WatchFlags::OPEN)?;
+    let mut open_events = os::watch_opens(&folder.join(MARKER_DIR))?;
     for window in [Duration::ZERO, Duration::ZERO, WARM_UP] {
         count_polls(&mut open_events, window).await?;
     }
