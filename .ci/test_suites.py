@@ -44,7 +44,7 @@ class Choice(unittest.TestCase):
         runs = []
         for number in range(2000):
             finished = []
-            for suite in choose(REAL, [["actors/src/a.rs", "node/consensus/a.rs"]], number):
+            for suite in choose(REAL, [["actors/src/a.rs", "node/server/consensus/a.rs"]], number):
                 if may_start(suite, finished, BUDGET):
                     finished.append(suite)
             runs.append(names(finished))

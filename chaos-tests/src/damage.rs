@@ -145,7 +145,7 @@ pub fn forge_record_byte(segment: &Path, offset: u64, byte: u8) -> io::Result<()
     fs::write(segment, bytes)
 }
 
-/// Duplicates the layout in `node/consensus/src/raft_log/segment.rs`, in order to locate records.
+/// Duplicates the layout in `node/server/consensus/src/raft_log/segment.rs`, in order to locate records.
 mod segment {
     use std::io;
     use std::ops::Range;

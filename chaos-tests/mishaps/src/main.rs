@@ -47,7 +47,7 @@ fn main() -> Result<ExitCode> {
     #[cfg(feature = "mutants")]
     if let Some(name) = &args.mutant {
         use portcullis_domain::mutant::{Mutant, activate};
-        activate(Mutant::from_name(name).context("--mutant: unknown name; see actors/domain/src/mutant.rs")?);
+        activate(Mutant::from_name(name).context("--mutant: unknown name; see actors/core/domain/src/mutant.rs")?);
     }
     let seeds = args.first_seed..args.first_seed.saturating_add(args.seeds);
     let mut campaign = Campaign::new(version)?;

@@ -79,8 +79,8 @@ fn calls() -> Vec<(String, BTreeSet<String>)> {
 
 #[test]
 fn every_detail_has_a_sentence_and_supplies_its_arguments() {
-    let english = catalogue(&["actors/domain/texts/en", "actors/reports/texts/en"]);
-    let legacy = catalogue(&["actors/domain/texts/legacy"]);
+    let english = catalogue(&["actors/core/domain/texts/en", "actors/analysis/reports/texts/en"]);
+    let legacy = catalogue(&["actors/core/domain/texts/legacy"]);
     let calls = calls();
     let mut problems = BTreeSet::new();
     for (id, supplied) in &calls {
@@ -104,15 +104,15 @@ fn every_detail_has_a_sentence_and_supplies_its_arguments() {
     // Reports look up keywords at run time.
     let unused = unused.filter(|id| !id.starts_with("report-keyword-") && !id.starts_with("commission-word-"));
     // `Detail::from_phrase` finds a phrase by its text, so a reader must contain that text.
-    let readers =
-        ["documents", "edifact", "watchlist"].map(|name| sources(&root().join("actors").join(name).join("src")));
+    let readers = ["formats/documents", "formats/edifact", "analysis/watchlist"]
+        .map(|name| sources(&root().join("actors").join(name).join("src")));
     let readers = String::from_iter(
         readers
             .into_iter()
             .flatten()
             .map(|path| std::fs::read_to_string(path).unwrap()),
     );
-    let phrases = std::fs::read_to_string(root().join("actors/domain/texts/en/problems.ftl")).unwrap();
+    let phrases = std::fs::read_to_string(root().join("actors/core/domain/texts/en/problems.ftl")).unwrap();
     let phrases = phrases.lines().filter_map(|line| line.split_once(" = "));
     let phrases =
         phrases.filter(|(id, text)| id.starts_with("reader-phrase-") && readers.contains(&format!("{text:?}")));

@@ -1,4 +1,4 @@
-//! Checks that conversions between protobuf and domain types are in `node/wire` and not in the server. The server
+//! Checks that conversions between protobuf and domain types are in `node/common/wire` and not in the server. The server
 //! depends on both sets of types, so the compiler cannot enforce this rule. The test scans the source instead.
 //!
 //! A function counts as a conversion if it is named `encode`, `decode`, `encode_*` or `decode_*`. It also counts if it
@@ -85,7 +85,7 @@ fn problems(found: &[(String, String)], exceptions: &[(&str, &str, &str)]) -> Ve
     let allowed: BTreeSet<_> = exceptions.iter().map(|(file, name, _)| (*file, *name)).collect();
     let misplaced = found.difference(&allowed).map(|(file, name)| {
         format!(
-            "{SERVER}/{file}: `{name}` is a protobuf conversion; move it to node/wire, or, if it needs a type that wire \
+            "{SERVER}/{file}: `{name}` is a protobuf conversion; move it to node/common/wire, or, if it needs a type that wire \
              cannot depend on, add it to EXCEPTIONS with the reason"
         )
     });

@@ -6,13 +6,16 @@ use crate::{manifest, members, root, sources};
 
 /// Libraries and the only packages that may depend on them.
 const RESTRICTED_LIBRARIES: &[(&str, &[&str])] = &[
-    ("openraft", &["node/consensus"]),
-    ("sled", &["node/consensus"]),
-    ("rusqlite", &["node/gateway", "node/personal", "node/search"]),
-    ("cel", &["actors/rules"]),
-    ("edifact-rs", &["actors/edifact"]),
-    ("parquet", &["node/lake"]),
-    ("voprf", &["node/sharing"]),
+    ("openraft", &["node/server/consensus"]),
+    ("sled", &["node/server/consensus"]),
+    (
+        "rusqlite",
+        &["node/clients/gateway", "node/server/personal", "node/server/search"],
+    ),
+    ("cel", &["actors/core/rules"]),
+    ("edifact-rs", &["actors/formats/edifact"]),
+    ("parquet", &["node/tools/lake"]),
+    ("voprf", &["node/server/sharing"]),
     ("ractor", &["actors"]),
     // Overrides the C library's clock and entropy functions in any binary that links it.
     ("mad-turmoil", &["chaos-tests/sim"]),
@@ -84,11 +87,14 @@ fn restricted_libraries_are_used_only_where_allowed() {
 
 #[test]
 fn the_domain_stays_pure() {
-    let dependency_names = dependencies(&manifest("actors/domain"));
+    let dependency_names = dependencies(&manifest("actors/core/domain"));
     for banned in BANNED_FROM_DOMAIN {
-        assert!(!dependency_names.contains(*banned), "actors/domain depends on {banned}");
+        assert!(
+            !dependency_names.contains(*banned),
+            "actors/core/domain depends on {banned}"
+        );
     }
-    for path in sources(&root().join("actors/domain/src")) {
+    for path in sources(&root().join("actors/core/domain/src")) {
         let text = std::fs::read_to_string(&path).unwrap();
         for banned in [
             "std::fs",
@@ -136,9 +142,9 @@ fn normal_builds_exclude_mutants() {
 fn core_crates_do_not_depend_on_protobuf() {
     for directory in [
         "actors",
-        "actors/detectors",
-        "actors/learning",
-        "actors/simulator",
+        "actors/analysis/detectors",
+        "actors/analysis/learning",
+        "actors/simulation/simulator",
         "cluster-config",
     ] {
         let dependency_names = dependencies(&manifest(directory));

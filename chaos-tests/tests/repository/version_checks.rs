@@ -27,7 +27,7 @@ fn tests_version(source: &str) -> bool {
 
 #[test]
 fn few_ledger_files_outside_legacy_test_the_version() {
-    let ledger = root().join("actors/domain/src/ledger");
+    let ledger = root().join("actors/core/domain/src/ledger");
     let mut files = sources(&ledger);
     files.retain(|path| !path.starts_with(ledger.join("legacy")) && !path.ends_with("tests.rs"));
     files.retain(|path| tests_version(&std::fs::read_to_string(path).unwrap()));

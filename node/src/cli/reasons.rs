@@ -273,8 +273,8 @@ mod tests {
     #[test]
     fn german_console_translates_every_refusal_and_finding() {
         let german = concat!(
-            include_str!("../../console/texts/de/shift.ftl"),
-            include_str!("../../console/texts/de/case.ftl")
+            include_str!("../../server/console/texts/de/shift.ftl"),
+            include_str!("../../server/console/texts/de/case.ftl")
         );
         for row in code_meanings(None).unwrap() {
             let kind = match row.kind {

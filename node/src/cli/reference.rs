@@ -247,8 +247,8 @@ fn every_role_and_method_is_listed() {
 #[test]
 fn release_conditions_are_grouped_by_effect_of_a_release() {
     let (gate, texts) = (
-        read_source("actors/domain/src/screening/gate.rs"),
-        read_source("node/console/texts/en"),
+        read_source("actors/core/domain/src/screening/gate.rs"),
+        read_source("node/server/console/texts/en"),
     );
     let rest_of_line = |text: &str, start: String| split_at_marker(split_at_marker(text, &start).1, "\n").0.to_owned();
     // Each release condition (`Blocker`) has a line in `gate.rs` with its variant, its API name and the party that
@@ -280,7 +280,7 @@ fn release_conditions_are_grouped_by_effect_of_a_release() {
 
 #[test]
 fn every_finding_is_listed_under_its_topic() {
-    let table = read_source("actors/domain/src/base/finding.rs");
+    let table = read_source("actors/core/domain/src/base/finding.rs");
     let rows = FindingCode::ALL.iter().map(|code| {
         let before = split_at_marker(&table, &format!("\"{code}\"")).0;
         let topic = split_at_marker(before.rsplit_once("// About ").unwrap().1, "\n").0;

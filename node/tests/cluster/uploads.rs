@@ -166,7 +166,7 @@ async fn a_clerk_uploads_a_list_a_scan_and_gate_outs_and_cannot_release_the_scan
 
     // A manifest in a custom XML layout is uploaded with a mapping file. The confirmation form has to include the
     // mapping too.
-    let xml = std::fs::read_to_string(format!("{ROOT}/actors/edifact/src/read/tests/asycuda.xml")).unwrap();
+    let xml = std::fs::read_to_string(format!("{ROOT}/actors/formats/edifact/src/read/tests/asycuda.xml")).unwrap();
     let national_manifest = file_upload_arg(&port, "manifest.xml", &xml.replace("ctn_segment", "Box"));
     let layout = file_upload_arg(
         &port,

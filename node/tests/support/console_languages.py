@@ -17,12 +17,12 @@ from html.parser import HTMLParser
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[3]
-TEXTS = ROOT / "node/console/texts"
+TEXTS = ROOT / "node/server/console/texts"
 TAG = "qps"
 FULLWIDTH = {code: code + 0xFEE0 for code in range(128) if chr(code).isalpha()}
 # A key, a variant's key, a string literal, or another placeable up to its end or its variants.
 FLUENT_SYNTAX = re.compile(r'(^[\w-]+ *=|^ +\*?\[[^]]*\]|\{ *"(?:[^"\\]|\\.)*" *\}|\{[^{}\n]*(?:\}|->))', re.MULTILINE)
-DATA_SOURCES = ["actors/simulator", "actors/reports/src/simulation", "node/src/demo", "node/src/exercise", "node/local", "cluster-config/policies"]
+DATA_SOURCES = ["actors/simulation/simulator", "actors/analysis/reports/src/simulation", "node/src/demo", "node/src/exercise", "node/tools/local", "cluster-config/policies"]
 # Names and symbols that are the same in every language.
 UNIVERSAL = {"portcullis", "cli", "min", "kev", "mev", "khz", "mhz", "ppm", "ppb", "kib", "mib", "gib", "cps", "enter", "esc", "gmbh", "nordic", "star"}
 # These pages show sentences that the API has only in English. docs/reference/languages.md lists them.
@@ -56,7 +56,7 @@ def keys(source: str) -> set[str]:
 
 
 def write(directory: Path) -> None:
-    details = read_all(ROOT / "actors/domain/texts/en") + "\n" + read_all(ROOT / "actors/reports/texts/en")
+    details = read_all(ROOT / "actors/core/domain/texts/en") + "\n" + read_all(ROOT / "actors/analysis/reports/texts/en")
     source = read_all(TEXTS / "en") + "\n" + re.sub(r"^(?=[a-z])", "detail-", details, flags=re.MULTILINE)
     # The API describes its codes in English, so only other languages have messages for them.
     source += "".join(f"\n{key} = code" for key in sorted(keys(read_all(TEXTS / "de")) - keys(source)))
@@ -118,7 +118,7 @@ def fetch(base: str, path: str, form: dict[str, str] | None = None, file: str = 
 
 def fixed_paths() -> list[str]:
     """Every path without parameters in the console's source, so that a new page is opened even without a link to it."""
-    files = (ROOT / "node/console/src").rglob("*.rs")
+    files = (ROOT / "node/server/console/src").rglob("*.rs")
     source = "".join(file.read_text(encoding="utf-8").split("\nmod tests")[0] for file in files)
     return sorted(set(re.findall(r'"(/(?:[a-z][a-z/-]*)?)"', source)))
 

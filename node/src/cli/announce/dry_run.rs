@@ -449,7 +449,7 @@ mod tests {
 
     #[test]
     fn a_consolidated_bill_shows_that_it_needs_house_bills() {
-        let xml = include_str!("../../../../actors/edifact/src/read/tests/asycuda.xml");
+        let xml = include_str!("../../../../actors/formats/edifact/src/read/tests/asycuda.xml");
         for (code, needs_house_bills) in [("710", false), ("711", true)] {
             let text = preview(xml.replace("710", code).as_bytes()).text(Layout::unbounded(), "T1");
             assert_eq!(

@@ -1,3 +1,0 @@
-# Model-translated.
-# French for actors/domain/texts/en/passes.ftl.
-detail-pass-not-started = { $inspection } n’a pas un tel passage

@@ -1,0 +1,191 @@
+# Model-translated.
+# Spanish for actors/core/domain/texts/en/commission.ftl.
+
+# Figures and labels
+detail-commission-number = { $value }
+detail-commission-percent = { $value } %
+detail-commission-interval = { $low } a { $high } %
+detail-commission-interval-and-count = { $interval }; { $count } de { $total }
+detail-commission-labelled = { $label }: { $value }
+detail-commission-points = { $value } puntos
+detail-commission-title = Informe de entrenamiento: { $policy }
+detail-commission-data = Datos: { $counts }.
+detail-commission-data-count = { $label } ({ $count })
+detail-commission-data-scans = escaneos conformes
+detail-commission-data-shipments = envíos
+detail-commission-data-passes = pasadas conformes por el portal
+detail-commission-data-declarations = declaraciones
+detail-commission-data-finds = contenedores con hallazgo o fuente radiactiva
+detail-commission-data-suspicious = escaneos considerados sospechosos
+detail-commission-data-unreadable-scans = escaneos considerados ilegibles
+detail-commission-data-duplicates = duplicados
+detail-commission-data-unreadable-files = archivos ilegibles
+detail-commission-data-unused = archivos sin usar
+detail-commission-method = Retenido significa revisión o reconocimiento. Cada escaneo lo evaluó un modelo que no había visto su envío. Los intervalos son exactos (Clopper-Pearson, 95 %) y cuentan envíos, no escaneos.
+detail-commission-tile = { $name }
+detail-commission-before = Antes: { $value }
+detail-commission-new = Nueva: { $policy }
+detail-commission-measure = Medida
+detail-commission-rate = Tasa
+detail-commission-interval-heading = Intervalo
+detail-commission-count = Cantidad
+detail-commission-chart = { $y }, en función de: { $x }
+
+# Rows
+detail-commission-row-found = amenazas proyectadas detectadas en contenedores llenos
+detail-commission-row-held = contenedores conformes retenidos (objetivo: { $requested } %)
+detail-commission-row-kind = de ellos, escaneos de tipo «{ $kind }» ({ $scans } en los datos)
+detail-commission-row-suspect = conformes, retenidos por sospecha
+detail-commission-row-unseen = conformes, retenidos por falta de vista clara
+detail-commission-row-threats = amenazas detectadas
+detail-commission-row-threats-unseen = amenazas retenidas por falta de vista clara
+detail-commission-row-swaps = partidas del SA intercambiadas detectadas
+detail-commission-row-passes = pasadas conformes por el portal retenidas
+detail-commission-row-scans = { $scans } escaneos
+detail-commission-row-class-scans = { $class }, escaneos
+detail-commission-row-class-passes = { $class }, pasadas por el portal
+detail-commission-reason-score = puntuación de { $family }
+detail-commission-reason-finding = constatación { $code }
+detail-commission-reason-unseen = sin vista clara: { $instrument }
+detail-commission-example-projected = Amenaza proyectada ({ $shape })
+detail-commission-example-compliant = Presuntamente conforme
+detail-commission-example-find = Hallazgo real ({ $class })
+detail-commission-example-missed = { $content }: no detectado
+detail-commission-example-held = { $content }: retenido ({ $reasons })
+
+# Sections
+detail-commission-limits = Limitaciones
+detail-commission-comparison = Antes y después
+detail-commission-comparison-about = El entrenamiento partió de la política { $policy }. Ambas políticas evaluaron los mismos escaneos y las mismas amenazas proyectadas. El tráfico con más escaneos opacos, cortados o dobles (dos contenedores en un remolque) se retiene más a menudo.
+detail-commission-loads = Contenedores llenos y vacíos
+detail-commission-loads-about = Los objetos se detectan mejor en un contenedor vacío. Un contenedor retenido solo por falta de visibilidad no cuenta como detección.
+detail-commission-threats = Amenazas proyectadas
+detail-commission-threats-about = Se insertaron objetos sintéticos en escaneos conformes. El entrenamiento usó otras formas. Estas tasas incluyen los contenedores vacíos y las retenciones por falta de vista clara.
+detail-commission-shape = Forma
+detail-commission-axis-held = contenedores conformes retenidos
+detail-commission-axis-threats = amenazas proyectadas retenidas
+detail-commission-requested = objetivo
+detail-commission-recorded = Contenedores registrados
+detail-commission-why-held = Por qué se retienen contenedores conformes
+detail-commission-none-held = No se retuvo ninguno.
+detail-commission-reason = Motivo
+detail-commission-example = Ejemplo
+detail-commission-finds = Hallazgos reales y fuentes radiactivas conocidas
+detail-commission-no-finds = Los datos no contienen ninguno.
+detail-commission-class = Clase
+detail-commission-algorithm = Algoritmo externo { $model }
+detail-commission-algorithm-about = Cada fila tiene su propio umbral para la tasa de retención solicitada. La política usa ambos: suma la mitad del peso del algoritmo, como tipo de sensor { $kind }. Una puntuación baja no añade peso.
+detail-commission-algorithm-useless = Su puntuación no sube con las amenazas proyectadas, por lo que no recibe peso.
+detail-commission-detector = Detector
+detail-commission-score = Puntuación
+detail-commission-weight = Peso
+detail-commission-examples = Ejemplos
+detail-commission-examples-about = De cada forma, la detección mediana y el fallo mediano, sin los escaneos que se retienen con cualquier umbral; después, escaneos registrados. Azul discontinuo: la amenaza proyectada. Naranja: las marcas del modelo.
+detail-commission-goods = ¿Corresponde la imagen a las mercancías declaradas?
+detail-commission-goods-about = Se reevaluaron escaneos conformes con otra partida del SA declarada. El modelo solo comprueba las partidas que ha visto en varios envíos: { $headings }.
+detail-commission-goods-checked = Escaneos conformes que se pudieron comprobar
+detail-commission-goods-doubted = De ellos, puestos en duda (falsos positivos)
+detail-commission-goods-noticed = Partidas intercambiadas detectadas
+detail-commission-goods-held = Partidas intercambiadas retenidas por la política
+detail-commission-portal = Portal de radiación
+detail-commission-portal-about = Se inyectaron fuentes puntuales tras 1 cm de acero en pasadas sin alarma. El entrenamiento mide el portal y nunca cambia un umbral nuclear.
+detail-commission-axis-strength = tasa de recuento máxima de la fuente, respecto a la de la pasada
+detail-commission-axis-passes = pasadas retenidas
+detail-commission-strength = Intensidad
+detail-commission-by-portal = Pasadas conformes retenidas, por portal
+detail-commission-more-data = Qué aportarían más datos
+detail-commission-shipments = Envíos conformes
+detail-commission-forecast = Intervalo de una tasa de retención del { $requested } %
+detail-commission-learning-curve = Amenazas retenidas, tras entrenar con
+detail-commission-policy = La política
+detail-commission-seed = Semilla { $seed }. Hash
+detail-commission-thresholds = Revisión / reconocimiento, puntos sobre el valor a priori
+detail-commission-base = Antes
+detail-commission-now = Ahora
+detail-commission-files = Archivos
+detail-commission-files-used = Todos se leyeron y se usaron.
+detail-commission-files-unreadable = Ilegibles, excluidos de todas las tasas
+detail-commission-files-duplicates = Duplicados, contados una vez
+detail-commission-files-alike = Casi duplicados, contados como un solo envío
+detail-commission-files-untrained = Evaluados, pero no aptos para el entrenamiento
+detail-commission-files-unused = Sin usar: no figuran en labels.csv, o son una declaración o un fondo sin medición correspondiente
+detail-commission-files-same = { $file }: igual que { $original }
+detail-commission-files-more = report.json los enumera todos.
+
+# Warnings
+detail-commission-warning-rate = Prevea una tasa de retención del { $held } %, no el { $requested } % solicitado. Ningún umbral concede el levante a cargas opacas, escaneos cortados o constataciones, y además parte de la tasa se reserva para la detección.
+detail-commission-warning-unmeasured = No se midió la detección en contenedores llenos. Añada escaneos de contenedores llenos y haga un entrenamiento completo.
+detail-commission-warning-no-gain = El entrenamiento no ayudó con estos escaneos: { $policy } detecta al menos tantas amenazas en contenedores llenos, sin más retenciones.
+detail-commission-warning-rises = El umbral de { $tier } para «{ $family }» sube en un factor de { $factor } en la razón de probabilidades: alcanzarlo exige evidencia mucho más fuerte, de cualquier fuente.
+detail-commission-warning-falls = El umbral de { $tier } para «{ $family }» baja en un factor de { $factor } en la razón de probabilidades: basta evidencia mucho más débil, de cualquier fuente.
+
+# Changes to the base policy
+detail-commission-change-image-optional = No se exige imagen de rayos X: un contenedor puede obtener el levante si el haz no atravesó su carga, y también si el escáner no envió ninguna imagen.
+detail-commission-change-rules = Las reglas integradas sustituyen a los modelos de declaración entrenados con comercio simulado.
+detail-commission-change-not-required = No se exigen, porque faltan en los datos: { $sources }.
+detail-commission-change-no-rescans = Sin nuevos escaneos ni gráficos de deriva: los de la política incluida son para carriles simulados.
+detail-commission-change-no-analyst = Ningún analista lee las imágenes y se exige un portal de radiación. Para conservar la revisión de imágenes y los requisitos de su puerto, indique su política con --base, por ejemplo x-ray-only.toml.
+detail-commission-change-no-declarations = Las declaraciones no suman a las puntuaciones, porque los datos no contienen ninguna para calibrar.
+detail-commission-change-image-required = Ahora se exige una imagen de rayos X de cada contenedor.
+detail-commission-change-no-charts = Se eliminan los gráficos de deriva del escáner y de las proporciones: sus referencias ya no valen.
+
+# Limits
+detail-commission-limit-base-trained = Si el modelo de imagen de { $policy } se entrenó con algunos de estos escaneos, sus tasas aquí son demasiado buenas.
+detail-commission-limit-base-algorithm = Las tasas de { $policy } omiten { $algorithm }, que este entrenamiento sustituye.
+detail-commission-limit-no-model = No se entrenó ningún modelo de imagen: se necesitan { $scans_min } escaneos conformes de { $shipments_min } envíos, y los datos tienen { $scans } de { $shipments }. La política conserva el modelo de imagen y los umbrales de su base, así que la tasa de retención se mide, no se fija en el { $requested } %.
+detail-commission-limit-unseen = { $count } de las { $holds } retenciones son cargas que el haz no atravesó o escaneos cortados. Dejan menos tasa de retención para la detección. Las puntuaciones conservan la mitad, aunque así se supere la tasa; véanse --release-unseen y --hold-rate.
+detail-commission-limit-sources = Los datos no contienen nada de estas fuentes: { $sources }. En un carril que las tenga cambian la tasa de retención; mídala con policy shadow.
+detail-commission-limit-ungrouped = { $count } escaneos de contenedores llenos no indican conocimiento de embarque ni envío. Si algunos van juntos, los intervalos son demasiado estrechos y los nuevos envíos podrían retenerse más a menudo. Añada una columna de conocimiento de embarque a las listas, o una columna shipment a labels.csv.
+detail-commission-limit-no-reefers = Las unidades de refrigeración no se comparan con otras conformes: se necesitan contenedores refrigerados de 8 envíos.
+detail-commission-limit-reefers = Las unidades de refrigeración se comparan con { $units } conformes. Sus retenciones se cuentan, pero no se proyectó en ellas ninguna amenaza.
+detail-commission-limit-no-empties = Los pisos y las paredes frontales no se comparan con otros conformes: se necesitan contenedores vacíos de 8 envíos.
+detail-commission-limit-empties = Los contenedores vacíos se comparan con { $floors } pisos y { $walls } paredes frontales conformes. Sus retenciones se cuentan, pero no se proyectó ninguna amenaza en esas partes.
+detail-commission-limit-no-pass = { $count } escaneos no tienen una pasada por el portal con el mismo nombre, así que las retenciones del portal se suman a su tasa de retención.
+detail-commission-limit-no-mass = { $count } escaneos no tienen peso declarado. En un carril se compara con él el peso de la imagen, lo que puede añadir retenciones.
+detail-commission-limit-read = Los analistas consideraron { $suspicious } escaneos sospechosos y { $unreadable } ilegibles. No cuentan como conformes ni como hallazgos, así que sus retenciones se suman a la tasa de retención.
+detail-commission-limit-synthetic = Las amenazas proyectadas son formas sintéticas. Una ocultación real puede ser más difícil de detectar.
+detail-commission-limit-algorithm = Los pesos del algoritmo se calibraron con estos escaneos, con otras formas, así que la tasa de retención y la detección se miden en parte con datos conocidos. Si también se entrenó con ellos, debe puntuarlos por validación cruzada, como portcullis-network, o la política retendrá más de lo que indica este informe.
+detail-commission-limit-spectra = Las fuentes inyectadas usan los espectros del propio módulo de análisis, así que los resultados de los espectrómetros son optimistas.
+detail-commission-limit-quick = Fue un entrenamiento rápido, con menos ejemplos y pruebas que uno completo.
+
+# Advice
+detail-commission-advice-scans = Con 30 o más escaneos conformes se entrena un modelo de imagen para este escáner y se fija la tasa de retención.
+detail-commission-advice-more-scans = El modelo se entrena con hasta { $max } escaneos conformes, y tuvo { $scans }. Los escaneos de otros envíos y mercancías son los más útiles.
+detail-commission-advice-size = Un código de tamaño y tipo para los { $count } escaneos que no lo tienen daría su escala real, que ahora se estima a partir de la imagen.
+detail-commission-advice-codes = Con códigos del SA y varios envíos por partida, el modelo puede cotejar las imágenes con las mercancías declaradas.
+detail-commission-advice-finds = Los escaneos de hallazgos reales prueban la detección con ocultaciones reales. Los datos tienen { $finds }; { $recommended } la darían con un margen de unos 18 puntos.
+detail-commission-advice-passes = { $recommended } pasadas por el portal sin alarma pueden demostrar una tasa de falsos positivos inferior al 1 %. Los datos tienen { $passes }.
+
+# Keywords of report.json, which are looked up by name
+detail-commission-word-all-shapes = todas las formas
+detail-commission-word-bags = bolsas
+detail-commission-word-body = cuerpo
+detail-commission-word-dense-block = bloque denso
+detail-commission-word-rods = barras
+detail-commission-word-built-in-model = modelo integrado
+detail-commission-word-both = ambos
+detail-commission-word-cut-off = cortado
+detail-commission-word-opaque = opaco
+detail-commission-word-unusable = inutilizable
+detail-commission-word-paired = doble
+detail-commission-word-other-laden = otro, lleno
+detail-commission-word-other-empty = otro, vacío
+detail-commission-word-laden = llenos
+detail-commission-word-empty = vacíos
+detail-commission-word-review = revisión
+detail-commission-word-examination = reconocimiento
+detail-commission-word-nuclear = material nuclear
+detail-commission-word-explosives = explosivos
+detail-commission-word-narcotics = estupefacientes
+detail-commission-word-weapons = armas
+detail-commission-word-people = personas
+detail-commission-word-undeclared = mercancías no declaradas
+detail-commission-word-the-declaration = declaración
+detail-commission-word-the-x-ray-image = imagen de rayos X
+detail-commission-word-the-top-view-x-ray = rayos X, vista superior
+detail-commission-word-the-radiation-portal = portal de radiación
+detail-commission-word-the-magnetometers = magnetómetros
+detail-commission-word-the-nqr-coil = bobina NQR
+detail-commission-word-the-trace-detector = detector de trazas
+detail-commission-word-the-weighbridge = báscula
+detail-commission-word-the-container-ocr = OCR de contenedores

@@ -1,0 +1,19 @@
+# Model-translated.
+# Spanish for actors/core/domain/texts/en/devices.ftl.
+
+detail-scanner-faulty = el último registro de { $scanner } muestra una avería, así que no puede descartar la sospecha sobre ningún contenedor; consulte DEVICE_FAULT en ese caso y revise el dispositivo
+detail-scanner-clock-off = el reloj de { $scanner } se desvía más que su margen; el registro técnico de la pasarela indica cuánto. Corrija el reloj o time_zone
+detail-device-clock-ahead = el reloj del dispositivo va { $offset_s } s adelantado, así que se corrigió la hora de captura
+detail-device-clock-behind = el reloj del dispositivo va { $offset_s } s atrasado, así que se corrigió la hora de captura
+detail-portal-reports-alarm = el registro N42 del portal indica una alarma
+detail-portal-reports-fault = el portal comunica una avería durante esta pasada
+detail-portal-background-implausible = un fondo gamma de { $rate } cuentas/s es inverosímil para un panel de portal
+detail-portal-background-stuck = el fondo gamma lleva minutos sin cambiar
+detail-portal-counts-stuck = un detector gamma comunica siempre las mismas cuentas
+detail-portal-counts-low = un detector gamma cuenta demasiado poco para ser la sombra de un camión
+detail-portal-neutrons-stopped = los detectores de neutrones han dejado de contar
+detail-portal-pass-incomplete = una parte de la pasada falta o es ilegible
+detail-portal-log-gap = el registro del portal tiene una laguna en esta pasada o antes, que puede ocultar una alarma
+detail-portal-neutron-burst = una muestra tiene muchos más neutrones que el resto de la pasada
+detail-weighbridge-stuck = la báscula comunica siempre el mismo peso bruto
+detail-weighbridge-repeats = los dos tiques anteriores tienen el mismo peso bruto, así que la báscula puede estar atascada

@@ -1,0 +1,42 @@
+# Model-translated.
+# Spanish for actors/core/domain/texts/en/matches.ftl.
+
+detail-match-same-name = mismo nombre tras la normalización
+detail-match-no-words = ninguna
+detail-match-words = «{ $words }»
+detail-match-spacing = { $declared } es { $listed } con otros espacios
+detail-match-transliteration = { $declared } suena como { $listed }
+detail-match-spelling = { $declared } se escribe { $listed } en la lista
+detail-match-abbreviation = { $declared } y { $listed } coinciden como inicial o abreviatura
+detail-match-truncated = el nombre llena su campo y puede estar cortado
+detail-match-acronym = { $declared } y { $listed } coinciden por sus iniciales
+detail-match-only-declared = { $declared } no figura en el nombre de la lista
+detail-match-only-listed = el nombre de la lista también contiene { $listed }
+detail-match-other-words = coinciden dos palabras poco comunes; otras palabras: { $declared }; en la lista: { $listed }
+detail-match-numbers = número { $declared }; en la lista: { $listed }
+detail-match-legal-forms = forma jurídica { $declared }; en la lista: { $listed }
+detail-match-word-order = distinto orden de las palabras
+detail-match-weak-evidence = la parte común es corta o genérica
+detail-match-weak-alias = la lista marca este alias como poco fiable
+detail-match-deduction = { $reason } (-{ $points })
+detail-match-chance-common-words = solo coinciden palabras comunes o unas pocas letras
+detail-match-chance-two-differences = solo se parece una palabra poco común, y los nombres tienen dos diferencias
+detail-match-chance-legal-forms = ninguna palabra poco común es igual, y las formas jurídicas difieren
+detail-match-chance-no-company = solo se parece una palabra, y la entrada no es una empresa
+detail-match-chance-one-word = solo se parece una palabra, y los nombres difieren
+detail-match-reasons = { $reasons }
+detail-match-in-longer-text = «{ $words }» forma parte de un texto más largo
+detail-match-shared-identifier = mismo { $kind } { $identifier }
+detail-match-shared-country = mismo país { $country }
+detail-match-identifier-imo = número OMI
+detail-match-identifier-container = número de contenedor
+detail-match-identifier-registration = número de registro
+detail-match-identifier-tax = número de identificación fiscal
+detail-match-identifier-eori = número EORI
+detail-match-identifier-passport = número de pasaporte
+detail-match-identifier-other = identificador
+detail-match-same-identifier = mismo { $kind }: { $identifier }
+detail-match-same-vessel-name = mismo nombre de buque: { $name }
+detail-match-partner-identifier = mismo identificador en la lista del socio
+detail-match-chance-address = estas palabras son habituales en direcciones
+detail-match-chance-other-number = palabras corrientes con otro número

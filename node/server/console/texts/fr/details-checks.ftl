@@ -1,0 +1,46 @@
+# Model-translated.
+# French for actors/core/domain/texts/en/checks.ftl.
+
+detail-check-ambiguous = L’enregistrement appartient peut-être à un autre conteneur.
+detail-check-declaration-unreadable = Une partie des documents n’a pas pu être lue.
+detail-check-device-fault = L’appareil ne fonctionnait pas correctement.
+detail-check-empty-passed = Il est déclaré vide, et l’image ne montre aucun chargement.
+detail-check-failed = Constat : { $finding }.
+detail-check-goods-passed = Le contenu déclaré a été évalué, et aucun document ne le contredit.
+detail-check-goods-unmatched = Certaines marchandises du manifeste ne correspondent aux autres documents ni par le code ni par la désignation.
+detail-check-identity-assigned = L’enregistrement a été attribué à ce conteneur par un agent, ou d’après son heure ou son numéro.
+detail-check-identity-passed = Le numéro relevé sur la voie correspond à { $container }.
+detail-check-image-partly-opaque = Les rayons X n’ont pas traversé { $percent } % du chargement. { $result }
+detail-check-image-passed = L’image a été évaluée au regard de la déclaration et des limites de la politique.
+detail-check-image-read = L’image a été évaluée au regard de la déclaration, et un analyste l’a jugée non suspecte.
+detail-check-inconclusive = La mesure n’est pas concluante pour ce chargement.
+detail-check-mass-passed = La pesée concorde avec les { $declared_kg } kg de marchandises déclarés.
+detail-check-no-consignee = Aucun document ne désigne le destinataire des marchandises.
+detail-check-no-parties = Aucun document ne désigne de partie.
+detail-check-no-record = Aucun enregistrement n’est arrivé, ou aucun n’a pu être rattaché à ce conteneur.
+detail-check-not-applicable = Ce contrôle n’est pas requis, et rien n’aurait pu le fournir.
+detail-check-not-declared = Les documents n’offrent aucun élément de comparaison.
+detail-check-not-declared-empty = Il n’est pas déclaré vide.
+detail-check-outdated = L’enregistrement est trop ancien, ou son heure est erronée.
+detail-check-parties-passed = Aucun de ses noms ({ $count }) n’a de correspondance en suspens sur les listes de surveillance qui étaient chargées.
+detail-check-partner-unavailable = La liste d’un partenaire n’a pas pu être consultée.
+detail-check-pending = Ses données sont encore attendues.
+detail-check-radiation-passed = Les comptages ont été comparés au bruit de fond et aux marchandises déclarées.
+detail-check-record-unusable = L’enregistrement est endommagé ou inexploitable.
+detail-check-score-high = La mesure a porté un score de risque au-dessus de la limite de la politique.
+detail-check-sensor-passed = La mesure a été évaluée au regard des limites de la politique.
+detail-check-value-unreadable = { $field } : { $finding }.
+detail-check-waived = Deux agents ont accordé une dispense de scan.
+detail-checks-missed = { $device } n’a rien fourni d’exploitable pour { $count } de ses { $window } derniers contrôles ; vérifiez l’appareil, son horloge et sa passerelle
+detail-condition-unread-value = Un contrôle dépend d’une donnée déclarée qui n’a pas pu être lue.
+detail-declared-mass-unreadable = la masse indiquée est « { $input } » ({ $problem })
+detail-declared-status-unreadable = le statut indiqué est « { $input } » ({ $problem })
+detail-remedy-unread-value = Lisez la donnée citée dans les contrôles, comparez-la au scan, puis décidez.
+detail-scan-waiver-container-unknown = { $container } n’a pas de préavis d’arrivée à { $terminal } ; corrigez le numéro, ou retirez-le de la liste
+detail-scan-waiver-ended = la dispense de scan { $waiver } a expiré ou a pris fin ; proposez-en une nouvelle
+detail-scan-waiver-hours = une dispense de scan dure de 1 à { $max } heures
+detail-scan-waiver-list-length = indiquez 1 à { $max } conteneurs, ou dispensez de scan tout le terminal
+detail-scan-waiver-own = vous avez proposé cette dispense de scan ; un autre agent doit la confirmer
+detail-scan-waiver-terminal-unknown = { $terminal } n’a ni voie ni conteneur ; vérifiez le nom du terminal
+detail-scan-waiver-unknown = la dispense de scan { $waiver } n’existe pas ; voir `selection scan-waiver ls`
+detail-scan-waivers-limit = { $max } dispenses de scan sont proposées ou actives ; mettez d’abord fin à l’une d’elles

@@ -1,0 +1,191 @@
+# Model-translated.
+# French for actors/core/domain/texts/en/commission.ftl.
+
+# Figures and labels
+detail-commission-number = { $value }
+detail-commission-percent = { $value } %
+detail-commission-interval = { $low } à { $high } %
+detail-commission-interval-and-count = { $interval } ; { $count } sur { $total }
+detail-commission-labelled = { $label } : { $value }
+detail-commission-points = { $value } points
+detail-commission-title = Rapport d’apprentissage : { $policy }
+detail-commission-data = Données : { $counts }.
+detail-commission-data-count = { $label } ({ $count })
+detail-commission-data-scans = scans conformes
+detail-commission-data-shipments = envois
+detail-commission-data-passes = passages conformes au portique
+detail-commission-data-declarations = déclarations
+detail-commission-data-finds = conteneurs avec découverte ou source radioactive
+detail-commission-data-suspicious = scans jugés suspects
+detail-commission-data-unreadable-scans = scans jugés illisibles
+detail-commission-data-duplicates = doublons
+detail-commission-data-unreadable-files = fichiers illisibles
+detail-commission-data-unused = fichiers inutilisés
+detail-commission-method = Retenu signifie vérification ou visite. Chaque scan a été jugé par un modèle qui n’avait pas vu son envoi. Les intervalles sont exacts (Clopper-Pearson, 95 %) et comptent les envois, non les scans.
+detail-commission-tile = { $name }
+detail-commission-before = Avant : { $value }
+detail-commission-new = Nouvelle : { $policy }
+detail-commission-measure = Mesure
+detail-commission-rate = Taux
+detail-commission-interval-heading = Intervalle
+detail-commission-count = Nombre
+detail-commission-chart = { $y }, en fonction de : { $x }
+
+# Rows
+detail-commission-row-found = menaces projetées détectées dans les conteneurs pleins
+detail-commission-row-held = conteneurs conformes retenus (objectif : { $requested } %)
+detail-commission-row-kind = dont scans de type « { $kind } » ({ $scans } dans les données)
+detail-commission-row-suspect = conformes, retenus comme suspects
+detail-commission-row-unseen = conformes, retenus faute de vue nette
+detail-commission-row-threats = menaces détectées
+detail-commission-row-threats-unseen = menaces retenues faute de vue nette
+detail-commission-row-swaps = positions SH permutées repérées
+detail-commission-row-passes = passages conformes au portique retenus
+detail-commission-row-scans = { $scans } scans
+detail-commission-row-class-scans = { $class }, scans
+detail-commission-row-class-passes = { $class }, passages au portique
+detail-commission-reason-score = score pour : { $family }
+detail-commission-reason-finding = constat { $code }
+detail-commission-reason-unseen = pas de vue nette : { $instrument }
+detail-commission-example-projected = Menace projetée ({ $shape })
+detail-commission-example-compliant = Présumé conforme
+detail-commission-example-find = Découverte réelle ({ $class })
+detail-commission-example-missed = { $content } : non détecté
+detail-commission-example-held = { $content } : retenu ({ $reasons })
+
+# Sections
+detail-commission-limits = Limites
+detail-commission-comparison = Avant et après
+detail-commission-comparison-about = L’apprentissage est parti de la politique { $policy }. Les deux politiques ont jugé les mêmes scans et les mêmes menaces projetées. Un trafic comptant plus de scans opaques, tronqués ou doubles (deux conteneurs sur une remorque) est retenu plus souvent.
+detail-commission-loads = Conteneurs pleins et vides
+detail-commission-loads-about = Les objets sont plus faciles à détecter dans un conteneur vide. Un conteneur retenu seulement faute de visibilité ne compte pas comme une détection.
+detail-commission-threats = Menaces projetées
+detail-commission-threats-about = Des objets synthétiques ont été incrustés dans des scans conformes. L’apprentissage a utilisé d’autres formes. Ces taux incluent les conteneurs vides et les retenues faute de vue nette.
+detail-commission-shape = Forme
+detail-commission-axis-held = conteneurs conformes retenus
+detail-commission-axis-threats = menaces projetées retenues
+detail-commission-requested = objectif
+detail-commission-recorded = Conteneurs enregistrés
+detail-commission-why-held = Pourquoi des conteneurs conformes sont retenus
+detail-commission-none-held = Aucun n’a été retenu.
+detail-commission-reason = Motif
+detail-commission-example = Exemple
+detail-commission-finds = Découvertes réelles et sources radioactives connues
+detail-commission-no-finds = Les données n’en contiennent pas.
+detail-commission-class = Catégorie
+detail-commission-algorithm = Algorithme externe { $model }
+detail-commission-algorithm-about = Chaque ligne a son propre seuil pour le taux de retenue demandé. La politique utilise les deux : elle ajoute la moitié du poids de l’algorithme, sous le type de capteur { $kind }. Un score faible n’ajoute aucun poids.
+detail-commission-algorithm-useless = Son score n’augmente pas avec les menaces projetées ; il ne reçoit donc aucun poids.
+detail-commission-detector = Détecteur
+detail-commission-score = Score
+detail-commission-weight = Poids
+detail-commission-examples = Exemples
+detail-commission-examples-about = Pour chaque forme, la détection médiane et l’échec médian, hors scans retenus quel que soit le seuil ; puis des scans enregistrés. Tirets bleus : la menace projetée. Orange : les repères du modèle.
+detail-commission-goods = L’image correspond-elle aux marchandises déclarées ?
+detail-commission-goods-about = Des scans conformes ont été rejugés avec une autre position SH déclarée. Le modèle ne contrôle que les positions vues dans plusieurs envois : { $headings }.
+detail-commission-goods-checked = Scans conformes ayant pu être contrôlés
+detail-commission-goods-doubted = Dont mis en doute (faux positifs)
+detail-commission-goods-noticed = Positions permutées repérées
+detail-commission-goods-held = Positions permutées retenues par la politique
+detail-commission-portal = Portique radiologique
+detail-commission-portal-about = Des sources ponctuelles derrière 1 cm d’acier ont été injectées dans des passages sans alarme. L’apprentissage mesure le portique et ne modifie jamais un seuil nucléaire.
+detail-commission-axis-strength = taux de comptage maximal de la source, rapporté au passage
+detail-commission-axis-passes = passages retenus
+detail-commission-strength = Intensité
+detail-commission-by-portal = Passages conformes retenus, par portique
+detail-commission-more-data = Ce qu’apporteraient plus de données
+detail-commission-shipments = Envois conformes
+detail-commission-forecast = Intervalle d’un taux de retenue de { $requested } %
+detail-commission-learning-curve = Menaces retenues, après apprentissage sur
+detail-commission-policy = La politique
+detail-commission-seed = Graine { $seed }. Empreinte
+detail-commission-thresholds = Vérification / visite, points au-dessus de l’a priori
+detail-commission-base = Avant
+detail-commission-now = Maintenant
+detail-commission-files = Fichiers
+detail-commission-files-used = Tous ont été lus et utilisés.
+detail-commission-files-unreadable = Illisibles, exclus de tous les taux
+detail-commission-files-duplicates = Doublons, comptés une fois
+detail-commission-files-alike = Quasi-doublons, comptés comme un seul envoi
+detail-commission-files-untrained = Évalués, mais impropres à l’apprentissage
+detail-commission-files-unused = Inutilisés : absents de labels.csv, ou déclaration ou bruit de fond sans mesure correspondante
+detail-commission-files-same = { $file } : identique à { $original }
+detail-commission-files-more = report.json les énumère tous.
+
+# Warnings
+detail-commission-warning-rate = Prévoyez un taux de retenue de { $held } %, et non les { $requested } % demandés. Aucun seuil ne permet la mainlevée en cas de chargement opaque, de scan tronqué ou de constat, et une part du taux reste en plus réservée à la détection.
+detail-commission-warning-unmeasured = La détection dans les conteneurs pleins n’a pas été mesurée. Ajoutez des scans de conteneurs pleins et lancez un apprentissage complet.
+detail-commission-warning-no-gain = L’apprentissage n’a rien apporté sur ces scans : { $policy } détecte au moins autant de menaces dans les conteneurs pleins, sans plus de retenues.
+detail-commission-warning-rises = Le seuil de { $tier } pour « { $family } » augmente d’un facteur { $factor } en cote : l’atteindre exige des indices bien plus forts, quelle qu’en soit la source.
+detail-commission-warning-falls = Le seuil de { $tier } pour « { $family } » baisse d’un facteur { $factor } en cote : des indices bien plus faibles suffisent, quelle qu’en soit la source.
+
+# Changes to the base policy
+detail-commission-change-image-optional = La radiographie n’est pas exigée : un conteneur peut obtenir la mainlevée si le faisceau n’a pas traversé son chargement, et même si le scanner n’a envoyé aucune image.
+detail-commission-change-rules = Des règles intégrées remplacent les modèles de déclaration entraînés sur des échanges simulés.
+detail-commission-change-not-required = Non exigés, car absents des données : { $sources }.
+detail-commission-change-no-rescans = Ni nouveaux scans ni cartes de dérive : ceux de la politique fournie visent des voies simulées.
+detail-commission-change-no-analyst = Aucun analyste ne lit les images, et un portique radiologique est exigé. Pour garder la lecture des images et les exigences de votre port, indiquez sa politique avec --base, par exemple x-ray-only.toml.
+detail-commission-change-no-declarations = Les déclarations n’ajoutent rien aux scores, car les données n’en contiennent pas pour l’étalonnage.
+detail-commission-change-image-required = Une radiographie est désormais exigée pour chaque conteneur.
+detail-commission-change-no-charts = Les cartes de dérive du scanner et des proportions sont supprimées : leurs références ne valent plus.
+
+# Limits
+detail-commission-limit-base-trained = Si le modèle d’image de { $policy } a été entraîné sur certains de ces scans, ses taux sont ici trop favorables.
+detail-commission-limit-base-algorithm = Les taux de { $policy } omettent { $algorithm }, que cet apprentissage remplace.
+detail-commission-limit-no-model = Aucun modèle d’image n’a été entraîné : il faut { $scans_min } scans conformes de { $shipments_min } envois, et les données en ont { $scans } de { $shipments }. La politique garde le modèle d’image et les seuils de sa base ; le taux de retenue est donc mesuré, et non réglé à { $requested } %.
+detail-commission-limit-unseen = { $count } des { $holds } retenues sont des chargements que le faisceau n’a pas traversés, ou des scans tronqués. Elles réduisent la part du taux laissée à la détection. Les scores en gardent la moitié, même si le taux est alors dépassé ; voir --release-unseen et --hold-rate.
+detail-commission-limit-sources = Les données ne contiennent rien de ces sources : { $sources }. Sur une voie qui en dispose, elles modifient le taux de retenue ; mesurez-le avec policy shadow.
+detail-commission-limit-ungrouped = { $count } scans de conteneurs pleins n’indiquent ni connaissement ni envoi. Si certains vont ensemble, les intervalles sont trop étroits et les nouveaux envois risquent d’être retenus plus souvent. Ajoutez une colonne de connaissement aux listes, ou une colonne shipment à labels.csv.
+detail-commission-limit-no-reefers = Les groupes frigorifiques ne sont pas comparés à des groupes conformes : il faut des conteneurs frigorifiques de 8 envois.
+detail-commission-limit-reefers = Les groupes frigorifiques sont comparés à { $units } groupes conformes. Leurs retenues sont comptées, mais aucune menace n’y a été projetée.
+detail-commission-limit-no-empties = Les planchers et parois d’extrémité ne sont pas comparés à des références conformes : il faut des conteneurs vides de 8 envois.
+detail-commission-limit-empties = Les conteneurs vides sont comparés à { $floors } planchers et { $walls } parois d’extrémité conformes. Leurs retenues sont comptées, mais aucune menace n’a été projetée dans ces parties.
+detail-commission-limit-no-pass = { $count } scans n’ont pas de passage au portique du même nom ; les retenues du portique s’ajoutent donc à leur taux de retenue.
+detail-commission-limit-no-mass = { $count } scans n’ont pas de masse déclarée. Sur une voie, la masse vue sur l’image lui est comparée, ce qui peut ajouter des retenues.
+detail-commission-limit-read = Les analystes ont jugé { $suspicious } scans suspects et { $unreadable } illisibles. Ils ne comptent ni comme conformes ni comme découvertes ; leurs retenues s’ajoutent donc au taux de retenue.
+detail-commission-limit-synthetic = Les menaces projetées sont des formes synthétiques. Une dissimulation réelle peut être plus difficile à détecter.
+detail-commission-limit-algorithm = Les poids de l’algorithme ont été étalonnés sur ces scans, avec d’autres formes ; le taux de retenue et la détection sont donc en partie mesurés sur des données connues. S’il a aussi été entraîné sur ces scans, il doit les noter par validation croisée, comme portcullis-network, sinon la politique retiendra plus que ne l’indique ce rapport.
+detail-commission-limit-spectra = Les sources injectées utilisent les spectres du module d’analyse lui-même ; les résultats des spectromètres sont donc optimistes.
+detail-commission-limit-quick = Il s’agit d’un apprentissage rapide, avec moins d’exemples et de tests qu’un apprentissage complet.
+
+# Advice
+detail-commission-advice-scans = 30 scans conformes ou plus permettent d’entraîner un modèle d’image pour ce scanner et de régler le taux de retenue.
+detail-commission-advice-more-scans = Le modèle s’entraîne sur { $max } scans conformes au plus, et il en a eu { $scans }. Les scans d’autres envois et marchandises sont les plus utiles.
+detail-commission-advice-size = Un code de taille et de type pour les { $count } scans qui n’en ont pas donnerait leur vraie échelle, actuellement estimée d’après l’image.
+detail-commission-advice-codes = Des codes SH, avec plusieurs envois par position, permettent au modèle de comparer les images aux marchandises déclarées.
+detail-commission-advice-finds = Les scans de découvertes réelles testent la détection sur de vraies dissimulations. Les données en ont { $finds } ; { $recommended } la donneraient à environ 18 points près.
+detail-commission-advice-passes = { $recommended } passages au portique sans alarme peuvent démontrer un taux de faux positifs inférieur à 1 %. Les données en ont { $passes }.
+
+# Keywords of report.json, which are looked up by name
+detail-commission-word-all-shapes = toutes les formes
+detail-commission-word-bags = sacs
+detail-commission-word-body = corps
+detail-commission-word-dense-block = bloc dense
+detail-commission-word-rods = barres
+detail-commission-word-built-in-model = modèle intégré
+detail-commission-word-both = les deux
+detail-commission-word-cut-off = tronqué
+detail-commission-word-opaque = opaque
+detail-commission-word-unusable = inutilisable
+detail-commission-word-paired = double
+detail-commission-word-other-laden = autre, plein
+detail-commission-word-other-empty = autre, vide
+detail-commission-word-laden = pleins
+detail-commission-word-empty = vides
+detail-commission-word-review = vérification
+detail-commission-word-examination = visite
+detail-commission-word-nuclear = matières nucléaires
+detail-commission-word-explosives = explosifs
+detail-commission-word-narcotics = stupéfiants
+detail-commission-word-weapons = armes
+detail-commission-word-people = personnes
+detail-commission-word-undeclared = marchandises non déclarées
+detail-commission-word-the-declaration = déclaration
+detail-commission-word-the-x-ray-image = radiographie
+detail-commission-word-the-top-view-x-ray = radiographie de dessus
+detail-commission-word-the-radiation-portal = portique radiologique
+detail-commission-word-the-magnetometers = magnétomètres
+detail-commission-word-the-nqr-coil = bobine RQN
+detail-commission-word-the-trace-detector = détecteur de traces
+detail-commission-word-the-weighbridge = pont-bascule
+detail-commission-word-the-container-ocr = OCR du conteneur

@@ -1,0 +1,33 @@
+# Model-translated.
+# French for actors/core/domain/texts/en/mail.ftl.
+detail-mail-subject = Portcullis : alarmes urgentes ({ $count })
+detail-mail-intro = Alarmes urgentes depuis le dernier message :
+detail-mail-line = { $kind } : { $count }, la dernière le { $time }
+detail-mail-link = Ouvrez la console pour les détails :
+detail-mail-test-subject = Portcullis : message de test
+detail-mail-test-body = Ceci est un test. Les alarmes urgentes seront envoyées à cette adresse.
+detail-mail-kind-collector = Enlèvement à vérifier
+detail-mail-kind-exit = Sortie sans mainlevée
+detail-mail-kind-late = Nouvelle information après une sortie
+detail-mail-kind-radiation = Alarme radiologique
+detail-mail-kind-recovery = Reprise à partir d’une sauvegarde
+detail-mail-kind-scan = Scan à vérifier
+detail-mail-kind-transit = Transfert en retard
+detail-mail-kind-split = Deux clusters fonctionnent
+detail-mail-kind-undelivered = Blocage ou retenue non parvenus à un terminal
+detail-mail-failed = les alarmes urgentes ne peuvent pas être envoyées par courriel : { $cause }
+detail-mail-off = les courriels sont désactivés ; enregistrez d’abord les paramètres
+detail-mail-suspended = après une restauration, les courriels sont suspendus jusqu’à la confirmation de la reprise ; sauf s’il s’agit d’une copie de test, enregistrez les paramètres de courriel pour les rétablir dès maintenant
+detail-mail-settings-unreadable = les paramètres de courriel sont illisibles ; démarrez les nœuds arrêtés, ou indiquez à nouveau les paramètres
+detail-mail-host-unknown = le nom du serveur de messagerie est introuvable ; vérifiez son orthographe
+detail-mail-host-forbidden = le serveur de messagerie a une adresse de lien local, de multidiffusion ou non spécifiée ; indiquez son adresse normale
+detail-mail-unreachable = le serveur de messagerie est injoignable ; vérifiez son nom et son port, le pare-feu, et qu’il fonctionne
+detail-mail-timeout = le serveur de messagerie n’a pas répondu à temps ; vérifiez le pare-feu, et que le chiffrement correspond au port
+detail-mail-no-starttls = le serveur de messagerie ne propose pas STARTTLS, et rien n’est envoyé sans chiffrement ; choisissez un port avec chiffrement
+detail-mail-certificate-untrusted = le certificat du serveur de messagerie ne provient pas d’une AC de confiance ; indiquez le certificat de l’AC qui l’a délivré
+detail-mail-certificate-invalid = le certificat du serveur de messagerie a expiré, porte un autre nom ou ne convient pas ; indiquez le nom figurant sur le certificat, ou faites-le remplacer
+detail-mail-connection-failed = la connexion au serveur de messagerie a échoué ; vérifiez que le chiffrement correspond au port
+detail-mail-login-unsupported = le serveur de messagerie ne propose pas d’authentification par mot de passe ; effacez le nom d’utilisateur, ou choisissez un autre port
+detail-mail-login-refused = le serveur de messagerie a refusé l’authentification (code { $code }) ; vérifiez le nom d’utilisateur et le mot de passe
+detail-mail-connection-refused = le serveur de messagerie a refusé la connexion (code { $code }) ; demandez à son administrateur d’autoriser cette machine
+detail-mail-message-refused = le serveur de messagerie a refusé le message au destinataire { $number } (code { $code }) ; vérifiez cette adresse, l’expéditeur, et si une authentification est nécessaire

@@ -1,0 +1,42 @@
+# Model-translated.
+# French for actors/core/domain/texts/en/matches.ftl.
+
+detail-match-same-name = même nom après normalisation
+detail-match-no-words = aucun
+detail-match-words = « { $words } »
+detail-match-spacing = { $declared } est { $listed } avec un espacement différent
+detail-match-transliteration = { $declared } se prononce comme { $listed }
+detail-match-spelling = { $declared } s’écrit { $listed } sur la liste
+detail-match-abbreviation = { $declared } et { $listed } correspondent par une initiale ou une abréviation
+detail-match-truncated = le nom remplit son champ et est peut-être tronqué
+detail-match-acronym = { $declared } et { $listed } correspondent par leurs initiales
+detail-match-only-declared = { $declared } ne figure pas dans le nom de la liste
+detail-match-only-listed = le nom de la liste contient aussi { $listed }
+detail-match-other-words = deux mots rares concordent ; autres mots : { $declared }, sur la liste : { $listed }
+detail-match-numbers = numéro : { $declared }, sur la liste : { $listed }
+detail-match-legal-forms = forme juridique : { $declared }, sur la liste : { $listed }
+detail-match-word-order = ordre des mots différent
+detail-match-weak-evidence = la partie commune est courte ou générique
+detail-match-weak-alias = la liste indique que cet alias est peu fiable
+detail-match-deduction = { $reason } (-{ $points })
+detail-match-chance-common-words = seuls des mots courants ou quelques lettres correspondent
+detail-match-chance-two-differences = un seul mot rare est semblable, et les noms présentent deux différences
+detail-match-chance-legal-forms = aucun mot rare n’est identique, et les formes juridiques diffèrent
+detail-match-chance-no-company = un seul mot est semblable, et l’entrée n’est pas une société
+detail-match-chance-one-word = un seul mot est semblable, et les noms diffèrent
+detail-match-reasons = { $reasons }
+detail-match-in-longer-text = « { $words } » fait partie d’un texte plus long
+detail-match-shared-identifier = même { $kind } { $identifier }
+detail-match-shared-country = même pays { $country }
+detail-match-identifier-imo = numéro OMI
+detail-match-identifier-container = numéro de conteneur
+detail-match-identifier-registration = numéro d’immatriculation
+detail-match-identifier-tax = numéro fiscal
+detail-match-identifier-eori = numéro EORI
+detail-match-identifier-passport = numéro de passeport
+detail-match-identifier-other = identifiant
+detail-match-same-identifier = même { $kind } : { $identifier }
+detail-match-same-vessel-name = même nom de navire : { $name }
+detail-match-partner-identifier = même identifiant sur la liste du partenaire
+detail-match-chance-address = ces mots sont courants dans les adresses
+detail-match-chance-other-number = mots ordinaires avec un autre numéro
