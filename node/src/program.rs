@@ -83,7 +83,7 @@ pub fn run() -> ExitCode {
             telemetry::init_cli_logging();
             block_on(
                 tokio::runtime::Builder::new_multi_thread(),
-                cli::exercise::run(&cli.global, args),
+                cli::run_exercise(&cli.global, args),
             )
         }
         Command::Bench(command) => {

@@ -4,33 +4,33 @@ use clap::{Args, CommandFactory, Parser, Subcommand};
 
 use super::BenchCommand;
 use super::GlobalOptions;
-use super::access::AccessCommand;
-use super::alarm::AlarmCommand;
-use super::announce::AnnounceArgs;
-use super::cluster::ClusterCommand;
-use super::config::ConfigCommand;
-use super::debug::DebugCommand;
-use super::demo::DemoArgs;
-use super::device::DeviceCommand;
-use super::doctor::DoctorArgs;
-use super::drill::DrillCommand;
-use super::events::EventsCommand;
-use super::exercise::ExerciseArgs;
-use super::inspection_command::InspectionCommand;
-use super::lane::LaneCommand;
-use super::learning::EvaluateCommand;
-use super::login::LoginArgs;
-use super::node::NodeCommand;
-use super::pki::PkiCommand;
-use super::policy::PolicyCommand;
-use super::reasons::ErrorsArgs;
-use super::request::RequestOptions;
-use super::retention::RetentionCommand;
-use super::risk::RiskCommand;
-use super::screen::ScreenArgs;
-use super::setup::SetupArgs;
-use super::shell::ShellCommand;
 use super::{help, shortcuts};
+use crate::cli::analysts::learning::EvaluateCommand;
+use crate::cli::analysts::policy::PolicyCommand;
+use crate::cli::analysts::risk::RiskCommand;
+use crate::cli::auditors::access::AccessCommand;
+use crate::cli::auditors::pki::PkiCommand;
+use crate::cli::auditors::retention::RetentionCommand;
+use crate::cli::common::request::RequestOptions;
+use crate::cli::getting_started::demo::DemoArgs;
+use crate::cli::getting_started::login::LoginArgs;
+use crate::cli::getting_started::reasons::ErrorsArgs;
+use crate::cli::getting_started::screen::ScreenArgs;
+use crate::cli::getting_started::setup::SetupArgs;
+use crate::cli::integrators::announce::AnnounceArgs;
+use crate::cli::integrators::device::DeviceCommand;
+use crate::cli::integrators::events::EventsCommand;
+use crate::cli::officers::exercise::ExerciseArgs;
+use crate::cli::officers::inspection_command::InspectionCommand;
+use crate::cli::operators::alarm::AlarmCommand;
+use crate::cli::operators::cluster::ClusterCommand;
+use crate::cli::operators::config::ConfigCommand;
+use crate::cli::operators::debug::DebugCommand;
+use crate::cli::operators::doctor::DoctorArgs;
+use crate::cli::operators::drill::DrillCommand;
+use crate::cli::operators::lane::LaneCommand;
+use crate::cli::operators::node::NodeCommand;
+use crate::cli::operators::shell::ShellCommand;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -280,7 +280,7 @@ Examples:
     Events(EventsCommand),
     /// Show the decision log and verify its entries.
     #[command(subcommand)]
-    Log(super::log::LogCommand),
+    Log(crate::cli::auditors::log::LogCommand),
     /// Train, compare and activate decision policies.
     #[command(subcommand)]
     Policy(PolicyCommand),

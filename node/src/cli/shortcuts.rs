@@ -4,8 +4,8 @@
 use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, ArgMatches, Args, FromArgMatches as _};
 
-use super::request::RequestOptions;
 use super::{ClientCommand, ClusterCommand, InspectionCommand, Ruling, ShellCommand};
+use crate::cli::common::request::RequestOptions;
 use crate::output::{FileFormat, Format};
 
 /// Subcommands that also work without their parent.

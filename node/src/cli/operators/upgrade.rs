@@ -1,0 +1,242 @@
+//! `portcullis cluster upgrade`: shows the progress of an upgrade and activates the new cluster version.
+
+use clap::Subcommand;
+use portcullis_domain::version::Version;
+use portcullis_proto::v1;
+use serde_json::json;
+
+use crate::cli::common::request::{RequestOptions, build_context, print_receipt, to_proto_context};
+use crate::cli::getting_started::status::node_state_label;
+use crate::cli::json::to_json;
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure, sanitize_text};
+use crate::layout::{Column, Layout};
+use crate::output::{Output, print_stderr};
+
+/// Subcommands of `portcullis cluster upgrade`.
+#[derive(Debug, Clone, Subcommand)]
+pub enum UpgradeCommand {
+    /// Show the active cluster version, and the nodes that do not support the newest one yet.
+    Status,
+    /// Activate the newest cluster version (rules and formats). Every node must support it; this cannot be undone.
+    Finish {
+        /// Request options.
+        #[command(flatten)]
+        options: RequestOptions,
+    },
+}
+
+const FINISH_COMMAND: &str = "portcullis cluster upgrade finish";
+
+pub(crate) async fn run(cluster: &Cluster, output: &mut Output, command: UpgradeCommand) -> Result<Exit, Failure> {
+    match command {
+        UpgradeCommand::Status => show_status(cluster, output).await,
+        UpgradeCommand::Finish { options } => finish(cluster, output, &options).await,
+    }
+}
+
+/// The progress of a cluster version upgrade.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Progress {
+    /// The newest version that the responding node supports is active.
+    Finished,
+    /// All members support the newest version, but it is not active yet.
+    Ready,
+    /// Some members do not support the newest version.
+    Waiting,
+}
+
+impl Progress {
+    fn from_status(status: &v1::GetStatusResponse, upgrade: &v1::UpgradeStatus) -> Self {
+        match upgrade.behind.is_empty() {
+            _ if status.cluster_version >= upgrade.newest_version => Self::Finished,
+            true => Self::Ready,
+            false => Self::Waiting,
+        }
+    }
+
+    fn as_str(self) -> &'static str {
+        match self {
+            Self::Finished => "finished",
+            Self::Ready => "ready",
+            Self::Waiting => "waiting",
+        }
+    }
+}
+
+/// Returns a hint for `cluster status` if the upgrade can be finished, otherwise an empty string.
+pub(crate) fn upgrade_hint(status: &v1::GetStatusResponse) -> String {
+    match &status.upgrade {
+        // Version 0 means that the cluster has not been bootstrapped yet.
+        Some(upgrade) if status.cluster_version > 0 && Progress::from_status(status, upgrade) == Progress::Ready => {
+            format!(
+                "to version {} can be finished: {FINISH_COMMAND}",
+                upgrade.newest_version
+            )
+        }
+        _ => String::new(),
+    }
+}
+
+async fn show_status(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
+    let status = cluster.status().await?;
+    let Some(upgrade) = &status.upgrade else {
+        let message = format!(
+            "node-{} runs a version that does not support upgrades",
+            status.answering_node
+        );
+        return Err(Failure::new(Exit::Precondition, message)
+            .with_hint("connect to a node that runs the new version: --endpoint HOST:PORT"));
+    };
+    output.print_document(
+        || {
+            let mut json = to_json("UpgradeStatus", upgrade);
+            json["cluster_version"] = json!(status.cluster_version);
+            json["progress"] = json!(Progress::from_status(&status, upgrade).as_str());
+            json
+        },
+        |layout| render_status(&status, upgrade, layout),
+    )?;
+    Ok(Exit::Ok)
+}
+
+fn render_status(status: &v1::GetStatusResponse, upgrade: &v1::UpgradeStatus, layout: Layout) -> String {
+    const COLUMNS: [Column<'_>; 4] = [
+        Column::key("NODE"),
+        Column::key("ADDRESS"),
+        Column::key("STATE"),
+        Column::key("SUPPORTS").numeric(),
+    ];
+    let since = upgrade
+        .active_since_ms
+        .map(|since| format!("{}, by {}", layout.format_time(since), upgrade.finished_by));
+    let facts = layout.key_values(&[
+        ("cluster version", status.cluster_version.to_string()),
+        ("active since", since.unwrap_or_default()),
+        (
+            "newest version",
+            format!("{}, of portcullis {}", upgrade.newest_version, upgrade.needed_program),
+        ),
+    ]);
+    let nodes = status.nodes.iter().map(|node| {
+        vec![
+            format!("node-{}", node.id),
+            node.address.clone(),
+            node_state_label(node).to_owned(),
+            node.version.to_string(),
+        ]
+    });
+    let nodes = layout.table(&COLUMNS, nodes.collect());
+    let next_step = match Progress::from_status(status, upgrade) {
+        Progress::Finished => "There is nothing to upgrade.\n".to_owned(),
+        Progress::Ready => format!(
+            "Every node supports version {}. To activate it: {FINISH_COMMAND}\n",
+            upgrade.newest_version
+        ),
+        Progress::Waiting => {
+            let outdated_members: Vec<_> = upgrade.behind.iter().map(|member| member.detail.as_str()).collect();
+            layout.section("The upgrade cannot be finished yet", |layout| {
+                let lines = outdated_members
+                    .iter()
+                    .map(|detail| layout.paragraph(&sanitize_text(detail)));
+                lines.collect::<Vec<_>>().join("\n")
+            })
+        }
+    };
+    format!("{facts}\n\n{nodes}\n\n{}", next_step.trim_start())
+}
+
+async fn finish(cluster: &Cluster, output: &mut Output, options: &RequestOptions) -> Result<Exit, Failure> {
+    let context = build_context(options, None)?;
+    let request = v1::FinishUpgradeRequest {
+        context: to_proto_context(&context),
+    };
+    let finished = cluster.call(&request).await?;
+    let version = finished.cluster_version;
+    // The responding node activates the newest version that it supports, which may be older than this binary's.
+    if version < Version::NEWEST.number() {
+        let problem = format!(
+            "The upgrade to cluster version {} is not finished: the responding node supports versions up to {version} only",
+            Version::NEWEST.number()
+        );
+        let hint = format!(
+            "start portcullis {} on every node and retry; `portcullis cluster upgrade status` lists the nodes",
+            Version::NEWEST.program()
+        );
+        if finished.applied.is_none_or(|applied| applied.entry.is_none()) {
+            return Err(Failure::new(Exit::Precondition, problem).with_hint(hint));
+        }
+        print_stderr(format!("{problem}; {hint}."));
+    }
+    let message = format!("Cluster version {version} is active; nodes with older binaries can no longer take part");
+    print_receipt(
+        output,
+        finished.applied,
+        &context,
+        json!({ "cluster_version": version }),
+        &message,
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn status(cluster_version: u32, behind: &[u64]) -> v1::GetStatusResponse {
+        let node = |id| v1::Node {
+            id,
+            address: format!("127.0.0.1:740{id}"),
+            up: true,
+            version: if behind.contains(&id) { 1 } else { 2 },
+            ..Default::default()
+        };
+        let member = |node: &u64| v1::MemberBehind {
+            node: *node,
+            version: Some(1),
+            detail: format!("node-{node} is old"),
+        };
+        v1::GetStatusResponse {
+            cluster_version,
+            nodes: vec![node(1), node(2)],
+            upgrade: Some(v1::UpgradeStatus {
+                newest_version: 2,
+                needed_program: "0.2.0".to_owned(),
+                behind: behind.iter().map(member).collect(),
+                ..Default::default()
+            }),
+            ..Default::default()
+        }
+    }
+
+    fn render(status: &v1::GetStatusResponse) -> String {
+        render_status(status, status.upgrade.as_ref().unwrap(), Layout::unbounded())
+    }
+
+    #[test]
+    fn renders_waiting_ready_and_finished_upgrades() {
+        let waiting = status(1, &[2]);
+        let expected = "\
+cluster version  1
+newest version   2, of portcullis 0.2.0
+
+NODE    ADDRESS         STATE  SUPPORTS
+node-1  127.0.0.1:7401  up            2
+node-2  127.0.0.1:7402  up            1
+
+The upgrade cannot be finished yet
+  node-2 is old
+";
+        assert_eq!(render(&waiting), expected);
+        assert_eq!(upgrade_hint(&waiting), "");
+
+        let all_upgraded = status(1, &[]);
+        assert!(render(&all_upgraded).ends_with("To activate it: portcullis cluster upgrade finish\n"));
+        assert_eq!(
+            upgrade_hint(&all_upgraded),
+            "to version 2 can be finished: portcullis cluster upgrade finish"
+        );
+        let finished = status(2, &[]);
+        assert!(render(&finished).ends_with("nothing to upgrade.\n"));
+        assert_eq!(upgrade_hint(&finished), "");
+    }
+}
