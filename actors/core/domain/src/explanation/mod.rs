@@ -245,7 +245,7 @@ pub fn describe_reason(reason: &Reason) -> String {
             threshold,
             tier,
         } => format!(
-            "{family} stands at {} points, at or above the {tier} threshold of {} points",
+            "{family} scores {} points, at or above the {tier} threshold of {} points",
             format_decibans(i64::from(*score)),
             format_decibans(i64::from(*threshold))
         ),
@@ -261,8 +261,8 @@ pub fn describe_reason(reason: &Reason) -> String {
             format!("{modality} evidence is required and {age_s} s old, which is too old")
         }
         Reason::Found { code, .. } => format!("the finding {code}"),
-        Reason::PassesExhausted { passes } => format!("{passes} passes broke off"),
-        Reason::NothingAgainst => "nothing speaks against it".to_owned(),
+        Reason::PassesExhausted { passes } => format!("{passes} passes were aborted"),
+        Reason::NothingAgainst => "no evidence calls for a review".to_owned(),
         Reason::Drifting { chart, .. } => match chart {
             ChartKey::Device(device) => format!("{device} has drifted from the training data of the policy"),
             ChartKey::Declarations => "declarations have drifted from the training data of the policy".to_owned(),

@@ -253,7 +253,7 @@ fn findings_table(findings: &[v1::Finding], layout: Layout) -> String {
         vec![
             finding.code.clone(),
             finding.meaning.clone(),
-            finding.detail.clone(),
+            in_points(&finding.detail),
             finding.field.clone(),
         ]
     });
@@ -279,6 +279,11 @@ fn timeline_table(events: &[v1::Event], layout: Layout) -> String {
         ]
     });
     table_or_empty(&COLUMNS, rows.collect(), layout)
+}
+
+/// Names a finding's scores in points, as the rest of the case does. The API keeps its released unit.
+fn in_points(detail: &str) -> String {
+    detail.replace(" dB", " points")
 }
 
 /// Summarizes an event's details on one line. Omits digests and fields that other columns show. Lists other than
@@ -369,7 +374,7 @@ fn evidence_findings_table(evidence: &[v1::Evidence], layout: Layout) -> String 
                 index.to_string(),
                 finding.code,
                 finding.meaning,
-                finding.detail,
+                in_points(&finding.detail),
                 finding.field,
                 noted.sample.to_string(),
             ]

@@ -44,7 +44,7 @@ fn sample_response() -> v1::GetInspectionResponse {
     let finding = |code: &str, meaning: &str| v1::Finding {
         code: code.to_owned(),
         field: "Occupied".to_owned(),
-        detail: "always 1".to_owned(),
+        detail: "5 dB".to_owned(),
         meaning: meaning.to_owned(),
         place: None,
         ..v1::Finding::default()
@@ -193,7 +193,7 @@ Goods
 
 Findings about container, document and handling
   FINDING             MEANING                                      DETAIL    FIELD
-  EQUIPMENT_ID_SHAPE  The id does not have the shape of ISO 6346.  always 1  Occupied
+  EQUIPMENT_ID_SHAPE  The id does not have the shape of ISO 6346.  5 points  Occupied
 
 Timeline
   TIME       EVENT         DETAIL         BY         ENTRY
@@ -205,7 +205,7 @@ Evidence
 
 Findings about the evidence
   #  FINDING             MEANING                                             DETAIL    FIELD     FROM SAMPLE
-  0  OCCUPANCY_UNUSABLE  The occupancy flag never changes and says nothing.  always 1  Occupied            0
+  0  OCCUPANCY_UNUSABLE  The occupancy flag never changes and says nothing.  5 points  Occupied            0
 
 Scores in points: the sum of what each source adds
                      nuclear  undeclared
