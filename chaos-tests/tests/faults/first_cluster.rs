@@ -91,12 +91,14 @@ impl Site {
         };
         let (name, dir) = (site.name.clone(), site.temp_dir.path().display().to_string());
         let program = Path::new(env!("CARGO_BIN_EXE_portcullis-chaos")).with_file_name("portcullis");
-        let build = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../deploy/debian/build");
+        let release = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../deploy/release");
         sh(&format!(
-            "mkdir {dir}/shared; mv \"$(DEB_COMPRESSION=-Znone {} {} {dir})\" {dir}/shared/portcullis.deb
+            "DEB_COMPRESSION=-Znone {} {dir}/release {}; cd {dir}/release; sha256sum --check SHA256SUMS
+             tar -xf portcullis-*.tar.gz --strip-components=1; bin/portcullis screen --image share/doc/portcullis/docs/samples/honest.png
+             mkdir {dir}/shared; mv portcullis_*.deb {dir}/shared/portcullis.deb
              . /etc/os-release; mmdebstrap --quiet --variant=minbase --include=systemd,libnss-systemd $VERSION_CODENAME {dir}/root
              ip -n {name}-net link add bridge type bridge; ip -n {name}-net link set bridge up",
-            build.display(),
+            release.display(),
             program.display()
         ))
         .unwrap();
