@@ -19,7 +19,7 @@ pub fn grpc_service(arguments: TokenStream, item: TokenStream) -> TokenStream {
 }
 
 fn expand(mut service: ItemImpl) -> syn::Result<TokenStream> {
-    let (Some((_, service_trait, _)), None) = (&service.trait_, service.generics.lt_token) else {
+    let (Some((service_trait, _)), None) = (&service.trait_, service.generics.lt_token) else {
         let message = "expected `impl Service for Type` without generics; use `#[tonic::async_trait]` instead";
         return Err(Error::new_spanned(service.impl_token, message));
     };

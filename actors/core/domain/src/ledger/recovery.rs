@@ -299,9 +299,12 @@ impl Ledger {
                     self.settle_exits(position);
                 }
             }
-            (event @ (Event::ReleaseSuspended { inspection, .. } | Event::ReleaseResumed { inspection, .. }), _) => {
+            (
+                ref event @ (Event::ReleaseSuspended { inspection, .. } | Event::ReleaseResumed { inspection, .. }),
+                _,
+            ) => {
                 self.unlogged_release_changes.remove(&inspection);
-                self.apply_to_inspection(position, inspection, actor, event);
+                self.apply_to_inspection(position, inspection, actor, event.clone());
             }
             // The two recovery events cannot reach this arm, because only an external request to a restored cluster
             // produces them.

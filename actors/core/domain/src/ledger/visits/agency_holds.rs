@@ -470,8 +470,8 @@ impl Ledger {
                 self.agency_holds.attach(equipment, &stop.key);
                 self.apply_to_inspection(position, inspection, actor, event.clone());
             }
-            (event @ (Event::StopRemoved { inspection, .. } | Event::RelatedFindNoted { inspection, .. }), _) => {
-                self.apply_to_inspection(position, inspection, actor, event);
+            (ref event @ (Event::StopRemoved { inspection, .. } | Event::RelatedFindNoted { inspection, .. }), _) => {
+                self.apply_to_inspection(position, inspection, actor, event.clone());
             }
             // These events come only from external commands, which always have a principal.
             (Event::StopPlaced { .. } | Event::StopLiftRequested { .. }, None) | (events_outside!(Stop), _) => {}
