@@ -69,12 +69,12 @@ fn the_guides_have_at_most_42_000_words() {
 }
 
 #[test]
-fn the_written_reference_has_at_most_58_500_words() {
+fn the_written_reference_has_at_most_55_000_words() {
     let pages = manual_pages()
         .into_iter()
         .filter(|(path, _)| path.starts_with("reference/") && !GENERATED_PAGES.contains(&path.as_str()));
     let words: usize = pages.map(|(_, text)| text.split_whitespace().count()).sum();
-    assert!(words <= 58_500, "{words} words; see Documentation in CONTRIBUTING.md");
+    assert!(words <= 55_000, "{words} words; see Documentation in CONTRIBUTING.md");
 }
 
 #[test]
