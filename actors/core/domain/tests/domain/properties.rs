@@ -166,9 +166,10 @@ proptest! {
             prop_assert_eq!(first_body, &body);
             prop_assert!(transition.result.entry.is_none(), "a repeated request had an effect");
             let ttl_start = match first_outcome {
-                Outcome::Applied(Applied { answer, .. }) if let Some((inspection, _)) = answer.announced() => {
-                    closed_at.get(&inspection).copied()
-                }
+                Outcome::Applied(Applied { answer, .. }) => match answer.announced() {
+                    Some((inspection, _)) => closed_at.get(&inspection).copied(),
+                    None => Some(*at),
+                },
                 _ => Some(*at),
             };
             let expired = answer.refusal().map(|refusal| refusal.reason) == Some(RefusalReason::RequestExpired);
