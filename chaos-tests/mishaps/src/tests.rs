@@ -2,7 +2,7 @@ use std::collections::BTreeSet;
 
 use portcullis_domain::version::Version;
 
-use crate::mishap::{DeviceFault, FileFault, Mishap, Source, TruckFault};
+use crate::mishap::{DeviceFault, Field, FieldFault, FileFault, Mishap, Source, TruckFault};
 use crate::oracle::Violation;
 use crate::run::Runner;
 use crate::story::paperwork::{Format, Habit};
@@ -64,7 +64,7 @@ fn rare_combinations_have_no_violation() {
     assert_no_violation([
         1108, 20128, 20197, 20307, 20553, 20656, 20765, 20982, 21251, 21503, 21516, 21628, 21703, 21980, 22168, 23312,
         23579, 25793, 25886, 26406, 27777, 28507, 28988, 29855, 29998, 30334, 32031, 32476, 32921, 33024, 38955, 50648,
-        60053, 71299, 121189,
+        60053, 71299, 121189, 130654, 131032, 131287,
     ]);
 }
 
@@ -95,6 +95,23 @@ fn a_slow_follower_does_not_shift_an_alarm_to_the_truck_in_front() {
         };
         let mut story = Story::new(vec![Truck::compliant(2, 625), suspect, Truck::compliant(4, 665)]);
         story.add(4, Mishap::Truck(TruckFault::WaitsAfterPortalSeconds(wait_s)));
+        assert!(campaign.judge(&story).violations.is_empty(), "{story}");
+    }
+}
+
+#[test]
+fn a_record_with_a_wrong_time_in_a_backlog_stops_its_truck() {
+    let mut campaign = Campaign::new(Version::NEWEST).unwrap();
+    for (source, cargo) in [(Source::Scale, Cargo::ExcessMass), (Source::Portal, Cargo::GammaSource)] {
+        let suspect = Truck {
+            cargo,
+            ..Truck::compliant(SUSPECT, 640)
+        };
+        let mut trucks = Vec::from_iter([(0, 395), (1, 420), (2, 460)].map(|(id, at)| Truck::compliant(id, at)));
+        trucks.extend([suspect, Truck::compliant(4, 655)]);
+        let mut story = Story::new(trucks);
+        story.add(SUSPECT, Mishap::Field(source, Field::Time, FieldFault::Wrong));
+        story.add(SUSPECT, Mishap::Device(source, DeviceFault::Backlog));
         assert!(campaign.judge(&story).violations.is_empty(), "{story}");
     }
 }

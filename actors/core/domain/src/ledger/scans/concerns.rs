@@ -349,15 +349,19 @@ impl Ledger {
         let mut owners = self.owners_of_concern(traffic, &view, concern, during);
         let key = traffic.key_of(record);
         let is_matched = owners.iter().any(|vehicle| vehicle.is_near(during, window_ms));
-        let at_delivery = key.and_then(|key| self.view_at_delivery(traffic, key, concern.received_at));
-        if let Some((key, later)) = key.zip(at_delivery.as_ref()).filter(|_| !is_matched) {
-            owners.extend(self.owners_at_delivery(traffic, later, &traffic.unnumbered[&key], concern.received_at));
+        let at_delivery = key.map_or_else(Vec::new, |key| {
+            self.views_at_delivery(traffic, key, concern.received_at)
+        });
+        if let Some(key) = key.filter(|_| !is_matched) {
+            for (delivered_at, later) in &at_delivery {
+                owners.extend(self.owners_at_delivery(traffic, later, &traffic.unnumbered[&key], *delivered_at));
+            }
         }
         let mut containers = BTreeMap::new();
         let vehicles = view
             .vehicles
             .iter()
-            .chain(at_delivery.iter().flat_map(|later| &later.vehicles));
+            .chain(at_delivery.iter().flat_map(|(_, later)| &later.vehicles));
         for sighting in vehicles.flat_map(|vehicle| &vehicle.0) {
             containers.extend(
                 traffic

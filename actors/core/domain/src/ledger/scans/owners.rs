@@ -20,6 +20,8 @@ pub(super) const DELIVERY_WINDOWS: u64 = 3;
 /// After a backlog, hours of traffic are delivered together with an alarm. Only this many sightings count, the nearest
 /// by their stated time.
 const SIGHTINGS_PER_ALARM_MAX: usize = 32;
+/// The successor of a delayed record is sought among this many of the lane's latest records.
+const BACKLOG_RECORDS_MAX: usize = 512;
 
 impl LaneTraffic {
     /// Whether two close vehicles were delivered in another order than their stated times suggest. If a clock caused
@@ -224,16 +226,26 @@ impl Ledger {
         view
     }
 
-    /// Returns the traffic at a record's delivery, if that was long after its stated time.
-    pub(super) fn view_at_delivery<'a>(
+    /// Returns the traffic at a record's delivery, if that was long after its stated time. After a backlog, the time
+    /// of its device's next record stands for the delivery too, because a device delivers its records in order.
+    pub(super) fn views_at_delivery<'a>(
         &self,
         traffic: &'a LaneTraffic,
         key: RecordKey,
         received_at: Timestamp,
-    ) -> Option<LaneView<'a>> {
-        let record = traffic.unnumbered.get(&key)?;
-        (Interval::instant(received_at).gap_ms(traffic.observation(key).during) > QUEUE_WAIT_MS)
-            .then(|| self.view_for_record(traffic, (key, record), received_at))
+    ) -> Vec<(Timestamp, LaneView<'a>)> {
+        let is_distant =
+            |at: &Timestamp| Interval::instant(*at).gap_ms(traffic.observation(key).during) > QUEUE_WAIT_MS;
+        let Some(record) = traffic.unnumbered.get(&key).filter(|_| is_distant(&received_at)) else {
+            return Vec::new();
+        };
+        let made_before = traffic.unnumbered.range(..(received_at, key.1)).rev();
+        let next = made_before
+            .take(BACKLOG_RECORDS_MAX)
+            .filter(|(_, other)| other.scanner == record.scanner && other.source > record.source)
+            .min_by_key(|(_, other)| other.source);
+        let times = std::iter::once(received_at).chain(next.map(|((at, _), _)| *at).filter(is_distant));
+        Vec::from_iter(times.map(|at| (at, self.view_for_record(traffic, (key, record), at))))
     }
 
     /// Returns the possible owners of a record whose time is wrong: the vehicles that passed shortly before its

@@ -52,8 +52,9 @@ impl Ledger {
         let owners = self.possible_owners(traffic, &view, key, record);
         let is_matched = owners.iter().any(|vehicle| vehicle.is_near(own.during, window_ms));
         let mut suspects = self.contradicted_owners(traffic, &view, (key, record), owners);
-        if !is_matched && let Some(later) = self.view_at_delivery(traffic, key, recorded.at) {
-            let owners = self.owners_at_delivery(traffic, &later, record, recorded.at);
+        let at_delivery = (!is_matched).then(|| self.views_at_delivery(traffic, key, recorded.at));
+        for (delivered_at, later) in at_delivery.into_iter().flatten() {
+            let owners = self.owners_at_delivery(traffic, &later, record, delivered_at);
             let mut more = self.contradicted_owners(traffic, &later, (key, record), owners);
             more.retain(|vehicle| suspects.iter().all(|known| known.visits != vehicle.visits));
             suspects.extend(more);
@@ -201,6 +202,16 @@ impl Ledger {
             let doubtful = Vec::from_iter(owners.iter().copied().filter(is_doubtful));
             add_vehicles(&mut overloaded, doubtful);
         }
+        // The stated time is evidence too. Only an owner that the weighing fits outweighs it, and not one that a wrong
+        // clock has swapped with the nearest.
+        let nearest = owners.iter().copied().min_by_key(|owner| owner.gap_ms(own.during));
+        let nearest = nearest.filter(|nearest| {
+            let is_no_explanation = |owner| is_too_heavy_for(owner) || nearest.is_swapped_with(owner);
+            nearest.is_near(own.during, self.match_window_ms(record))
+                && owners.iter().all(is_no_explanation)
+                && !self.has_certain_record(view, nearest, record)
+        });
+        add_vehicles(&mut overloaded, nearest);
         Some(overloaded)
     }
 
