@@ -276,7 +276,7 @@ impl Ledger {
                 true => {
                     is_near || (is_near_now && is_unclaimed()) || visit.is_some_and(|no| concern.notified.contains(&no))
                 }
-                false => is_near && has_other_sources,
+                false => (is_near || (is_near_now && is_unclaimed())) && has_other_sources,
             }
         }));
         affected.sort_by_key(|(key, concern)| (!concern.is_from_portal, key.0.0.abs_diff(at.0)));
@@ -358,21 +358,18 @@ impl Ledger {
             }
         }
         let mut containers = BTreeMap::new();
-        let vehicles = view
-            .vehicles
-            .iter()
-            .chain(at_delivery.iter().flat_map(|(_, later)| &later.vehicles));
-        for sighting in vehicles.flat_map(|vehicle| &vehicle.0) {
-            containers.extend(
-                traffic
-                    .number_of(sighting)
-                    .map(|number| (sighting.visit, (number.clone(), None))),
-            );
-        }
         for vehicle in owners {
             let named = self.containers_on(traffic, vehicle).into_iter();
             containers.extend(named.map(|(no, number)| (no, (number, Some(vehicle.gap_ms(during))))));
         }
+        let rule_out_others = |containers: &mut BTreeMap<_, _>, view: &LaneView<'_>| {
+            for sighting in view.vehicles.iter().flat_map(|vehicle| &vehicle.0) {
+                if let Some(number) = traffic.number_of(sighting) {
+                    containers.entry(sighting.visit).or_insert((number.clone(), None));
+                }
+            }
+        };
+        rule_out_others(&mut containers, &view);
         // A crowded view may omit containers even within the window.
         if view.is_partial && key.is_some() && concern.is_from_portal {
             for ((seen_at, no), sighted) in traffic.sightings_around(at, window_ms) {
@@ -380,6 +377,9 @@ impl Ledger {
                     .entry(*no)
                     .or_insert((sighted.equipment.clone(), Some(seen_at.0.abs_diff(at.0))));
             }
+        }
+        for (_, later) in &at_delivery {
+            rule_out_others(&mut containers, later);
         }
         if let Some(key) = key.filter(|_| concern.is_from_portal) {
             let is_orphan = !concern.is_assigned && self.is_orphan(traffic, key);

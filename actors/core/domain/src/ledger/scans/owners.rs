@@ -20,10 +20,24 @@ pub(super) const DELIVERY_WINDOWS: u64 = 3;
 /// After a backlog, hours of traffic are delivered together with an alarm. Only this many sightings count, the nearest
 /// by their stated time.
 const SIGHTINGS_PER_ALARM_MAX: usize = 32;
-/// The successor of a delayed record is sought among this many of the lane's latest records.
-const BACKLOG_RECORDS_MAX: usize = 512;
 
 impl LaneTraffic {
+    /// Returns the time of an unnumbered record's delivery, if that is far from its stated time. After a backlog, the
+    /// time of its device's next record stands for the delivery too, because a device delivers its records in order.
+    pub(super) fn delivery_times(&self, key: RecordKey, received_at: Timestamp) -> Vec<Timestamp> {
+        let is_distant = |at: &Timestamp| Interval::instant(*at).gap_ms(self.observation(key).during) > QUEUE_WAIT_MS;
+        let Some(record) = self.unnumbered.get(&key).filter(|_| is_distant(&received_at)) else {
+            return Vec::new();
+        };
+        let later = self
+            .unnumbered
+            .iter()
+            .filter(|(_, other)| other.scanner == record.scanner && other.source > record.source);
+        let next = later.min_by_key(|(_, other)| other.source).map(|((at, _), _)| *at);
+        let in_backlog = next.filter(|at| *at < received_at && is_distant(at));
+        Vec::from_iter([received_at].into_iter().chain(in_backlog))
+    }
+
     /// Whether two close vehicles were delivered in another order than their stated times suggest. If a clock caused
     /// that, matching by order gives each the other's records.
     pub(super) fn is_delivered_out_of_order(&self, one: &Vehicle<'_>, other: &Vehicle<'_>, window_ms: u64) -> bool {
@@ -226,26 +240,15 @@ impl Ledger {
         view
     }
 
-    /// Returns the traffic at a record's delivery, if that was long after its stated time. After a backlog, the time
-    /// of its device's next record stands for the delivery too, because a device delivers its records in order.
+    /// Returns the traffic at each of a record's [delivery times](LaneTraffic::delivery_times).
     pub(super) fn views_at_delivery<'a>(
         &self,
         traffic: &'a LaneTraffic,
         key: RecordKey,
         received_at: Timestamp,
     ) -> Vec<(Timestamp, LaneView<'a>)> {
-        let is_distant =
-            |at: &Timestamp| Interval::instant(*at).gap_ms(traffic.observation(key).during) > QUEUE_WAIT_MS;
-        let Some(record) = traffic.unnumbered.get(&key).filter(|_| is_distant(&received_at)) else {
-            return Vec::new();
-        };
-        let made_before = traffic.unnumbered.range(..(received_at, key.1)).rev();
-        let next = made_before
-            .take(BACKLOG_RECORDS_MAX)
-            .filter(|(_, other)| other.scanner == record.scanner && other.source > record.source)
-            .min_by_key(|(_, other)| other.source);
-        let times = std::iter::once(received_at).chain(next.map(|((at, _), _)| *at).filter(is_distant));
-        Vec::from_iter(times.map(|at| (at, self.view_for_record(traffic, (key, record), at))))
+        let times = traffic.delivery_times(key, received_at).into_iter();
+        Vec::from_iter(times.map(|at| (at, self.view_for_record(traffic, (key, &traffic.unnumbered[&key]), at))))
     }
 
     /// Returns the possible owners of a record whose time is wrong: the vehicles that passed shortly before its
@@ -370,5 +373,40 @@ impl Ledger {
         let mut joins = nearby.flat_map(|key| self.scans.joined_slots(key.1));
         vehicle.was_seen_by(Some(&record.scanner))
             || joins.any(|slot| vehicle.0.iter().any(|item| item.visit == slot.inspection))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_backlog_of_any_length_keeps_the_time_of_the_next_record_of_the_device() {
+        let minute = |minutes: u64| Timestamp(minutes * 60_000);
+        let mut traffic = LaneTraffic::default();
+        let mut deliver = |scanner: &str, at: Timestamp| {
+            let record = UnnumberedRecord {
+                scanner: DeviceId::new(scanner).unwrap(),
+                source: InspectionNo(traffic.unnumbered.len() as u64),
+                has_image: false,
+                is_portal: true,
+                joined: Vec::new(),
+            };
+            let key = (at, Digest::of(scanner.as_bytes()));
+            traffic.unnumbered.insert(key, record);
+            key
+        };
+        let mistimed = deliver("portal", minute(1));
+        deliver("scale", minute(90));
+        let next = deliver("portal", minute(100));
+        for at in 101..1_999 {
+            deliver("portal", minute(at));
+        }
+        let last = deliver("portal", minute(1_999));
+
+        let now = minute(2_000);
+        assert_eq!(traffic.delivery_times(mistimed, now), [now, minute(100)]);
+        assert_eq!(traffic.delivery_times(next, now), [now], "its own time is plausible");
+        assert_eq!(traffic.delivery_times(last, now), [], "it is not late");
     }
 }

@@ -74,6 +74,7 @@ impl Ledger {
     fn may_show_an_empty(&self, traffic: &LaneTraffic, key: RecordKey, image: &RecordedScan) -> bool {
         let nearby = [key.0, image.at]
             .into_iter()
+            .chain(traffic.delivery_times(key, image.at))
             .flat_map(|at| traffic.sightings_around(at, QUEUE_WAIT_MS));
         let mut cases = nearby.filter_map(|((_, no), _)| self.cases.get(*no));
         image.scan.containers == 1
@@ -206,8 +207,10 @@ impl Ledger {
         // clock has swapped with the nearest.
         let nearest = owners.iter().copied().min_by_key(|owner| owner.gap_ms(own.during));
         let nearest = nearest.filter(|nearest| {
-            let is_no_explanation = |owner| is_too_heavy_for(owner) || nearest.is_swapped_with(owner);
+            let is_no_explanation =
+                |owner: &&Vehicle<'_>| !expected_mass(owner).admits(payload_kg) || nearest.is_swapped_with(owner);
             nearest.is_near(own.during, self.match_window_ms(record))
+                && is_too_heavy_for(nearest)
                 && owners.iter().all(is_no_explanation)
                 && !self.has_certain_record(view, nearest, record)
         });

@@ -24,6 +24,10 @@ impl ExpectedMass {
         payload_kg > *self.kg.end()
     }
 
+    pub(crate) fn admits(&self, payload_kg: u64) -> bool {
+        self.kg.contains(&payload_kg)
+    }
+
     pub(crate) fn is_unknown(&self) -> bool {
         self.is_unknown
     }
@@ -67,7 +71,7 @@ pub(crate) fn overloaded_vehicles(
     let explained_without = |left_out: &dyn Fn(usize, usize) -> bool| {
         let fits = |weighing: usize, vehicle: usize| {
             !left_out(weighing, vehicle)
-                && vehicles[vehicle].kg.contains(&payloads_kg[weighing])
+                && vehicles[vehicle].admits(payloads_kg[weighing])
                 && may_belong(weighing, vehicle)
         };
         let mut assigned = vec![None; vehicles.len()];
