@@ -36,6 +36,19 @@ async fn officer_sees_full_case_but_terminal_sees_only_channel_and_clearance() {
         }
     })
     .await;
+    eventually("the reference that the declaration shows finds it", async || {
+        let found = port
+            .run_as(OFFICER, &["search", "--reference", "SAMPLE-1"])
+            .await
+            .ok_json()
+            .to_string();
+        if found.contains("MSKU1234565") {
+            Ok(())
+        } else {
+            Err(found)
+        }
+    })
+    .await;
     let case = &queue["cases"][0];
     assert_eq!(
         case["because"],

@@ -47,6 +47,9 @@ impl Terms {
             codes.extend(declared.seals.iter().map(|seal| unicode_term(SEAL, seal)));
             let reference = declared.document.as_ref().and_then(|value| value.reference.as_ref());
             codes.extend(reference.map(|value| unicode_term(REFERENCE, value)));
+            // The document itself shows its reference without the tag that the reader adds.
+            let untagged = reference.and_then(|value| value.rsplit_once('@'));
+            codes.extend(untagged.map(|(value, _)| unicode_term(REFERENCE, value)));
         }
         let records = &case.targeting.examinations;
         let seals = records.iter().map(|record| &record.examination.new_seal);
