@@ -440,17 +440,17 @@ fn node_faults(kind: FaultAction, node: u64) -> (Option<Kind>, Option<Kind>) {
 /// Describes a fault, as a phrase that follows the node's name.
 pub(crate) fn describe_action(kind: FaultAction) -> String {
     match kind {
-        FaultAction::End => "ends".to_owned(),
+        FaultAction::End => "crashes".to_owned(),
         FaultAction::Stop => "shuts down cleanly".to_owned(),
-        FaultAction::FailingDisk => "has a disk that fails".to_owned(),
+        FaultAction::FailingDisk => "has a failing disk".to_owned(),
         FaultAction::LoseStore => "loses its personal data store".to_owned(),
         FaultAction::CertificateOver => "has an expired certificate".to_owned(),
-        FaultAction::Stall => "stands still".to_owned(),
+        FaultAction::Stall => "freezes".to_owned(),
         FaultAction::CutOff => "is cut off from the others".to_owned(),
         FaultAction::Mute => "reaches no other node".to_owned(),
         FaultAction::Deaf => "is reached by no other node".to_owned(),
-        FaultAction::SlowLink(millis) => format!("reaches the others {millis} ms later"),
-        FaultAction::SlowDisk(millis) => format!("has a disk that takes {millis} ms longer"),
+        FaultAction::SlowLink(millis) => format!("has {millis} ms of extra network latency"),
+        FaultAction::SlowDisk(millis) => format!("has {millis} ms of extra disk latency"),
         FaultAction::FullDisk => "has a full disk".to_owned(),
         FaultAction::ClockOff(millis) if millis > 0 => format!("has a clock that is {millis} ms ahead"),
         FaultAction::ClockOff(millis) => format!("has a clock that is {} ms behind", millis.unsigned_abs()),

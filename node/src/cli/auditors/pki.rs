@@ -370,7 +370,8 @@ fn execute(output: &mut Output, command: PkiCommand, is_shared: bool) -> Result<
                     } else {
                         "every node"
                     };
-                    format!("Revoked {count} certificates of {name}. Copy {revocation_list} to {nodes} (tls.revoked).")
+                    let noun = if count == 1 { "certificate" } else { "certificates" };
+                    format!("Revoked {count} {noun} of {name}. Copy {revocation_list} to {nodes} (tls.revoked).")
                 },
             )?;
         }

@@ -189,7 +189,7 @@ pub(crate) async fn run(cluster: &Cluster, output: &mut Output, command: Webhook
             let mut json = receipt_json(applied, &context);
             json["name"] = json!(name);
             cluster.warn_if_observe_only().await;
-            let message = format!("Webhook {name} is added ({})", log_entry_label(applied));
+            let message = format!("Added webhook {name} ({})", log_entry_label(applied));
             secret.print_result(output, json, &message, &request.secret)
         }
         WebhookCommand::Ls => list(cluster, output).await,

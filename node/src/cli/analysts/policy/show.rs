@@ -75,7 +75,7 @@ fn format_thousandths(value: impl Into<f64>) -> String {
 /// Lists the rulings that require four-eyes approval.
 fn four_eyes_rules(policy: &Policy) -> String {
     let rulings = policy.two_officers.iter();
-    let rulings = rulings.map(|rule| format!("{} what was concluded {}", rule.ruling.as_str(), rule.concluded));
+    let rulings = rulings.map(|rule| format!("{} after the recommendation {}", rule.ruling.as_str(), rule.concluded));
     rulings.collect::<Vec<_>>().join(", ")
 }
 
@@ -92,7 +92,7 @@ pub(crate) fn render_policy(policy: &Policy, digest: &str, extra_facts: &[(&str,
         (
             "scans stop early",
             format!(
-                "after {} samples or more, once radiation and imaging are complete and each score is {} points below review or {} points above exam",
+                "from sample {}, once radiation and imaging are complete and each score is {} points below review or {} points above exam",
                 stopping.least_samples,
                 format_thousandths(stopping.release_margin),
                 format_thousandths(stopping.exam_margin)

@@ -19,7 +19,7 @@ pub(super) fn render(inspection: &v1::Inspection, layout: Layout) -> String {
     let mut parts = vec![headline + "\n"];
     if let Some(family) = leading_family(inspection) {
         let title = format!(
-            "How {} comes to {} (10 points more means ten times as likely):",
+            "Why the probability of {} is {} (10 points more means ten times as likely):",
             threat_name(family),
             format_probability(family.probability_ppm),
         );
@@ -105,7 +105,7 @@ fn breakdown_table(family: &v1::FamilyExplanation, sources: &[v1::SourceView], l
     for (index, contribution) in family.contributions.iter().enumerate() {
         let view = sources.get(index).filter(|view| view.source == contribution.source);
         let description = view
-            .map(|v1::SourceView { says: observation, .. }| observation.clone())
+            .map(|v1::SourceView { says: observation, .. }| super::in_points(observation))
             .unwrap_or_default();
         rows.push(row(
             &source_label(contribution),

@@ -172,7 +172,7 @@ document   wco-dm/3.6, reference LRN1, sha256 aaaa
 Why
   Held for an officer's review: the weighbridge says nothing.
 
-  How nuclear material comes to about 1 in 810 (10 points more means ten times as likely):
+  Why the probability of nuclear material is about 1 in 810 (10 points more means ten times as likely):
   SOURCE             POINTS  WHAT IT SAW
   prior             -30.000  how common it is among containers
   manifest            0.000  noticed nothing unusual
