@@ -4,7 +4,7 @@ import re
 from functools import cache
 from pathlib import Path
 
-TEXTS = Path(__file__).resolve().parents[2] / "console/texts"
+TEXTS = Path(__file__).resolve().parents[2] / "server/console/texts"
 LANGUAGE_COOKIE = "portcullis-language"
 MESSAGE = re.compile(r"^([a-z][\w-]*) =(.*(?:\n[ }].*)*)", re.MULTILINE)
 SELECTION = re.compile(r"\{ \$(\w+) ->(.*?)\n *\}", re.DOTALL)
