@@ -16,7 +16,7 @@ const PACKAGE: &str = "portcullis.v1";
 const INTERNAL_PACKAGE: &str = "portcullis.internal.v1";
 
 /// Methods that were added to a service after its release.
-const ADDED_METHODS: [&str; 17] = [
+const ADDED_METHODS: [&str; 21] = [
     "add_standing_permit",
     "cancel_standing_permit",
     "cancel_vessel_call",
@@ -29,16 +29,21 @@ const ADDED_METHODS: [&str; 17] = [
     "list_scan_waivers",
     "list_standing_permits",
     "move_vessel_call",
+    "order_scans",
     "propose_scan_waiver",
+    "quote_documents",
     "record_air",
     "reject_approval",
+    "remember_columns",
     "retire_gateway",
+    "set_office_name",
     "withdraw_cause",
 ];
+const ADDED_INTERNAL_METHODS: [&str; 1] = ["get_wrapping_key"];
 
 /// Messages that were released with `Eq` and `Hash`. prost stops deriving these traits once a message gains a repeated
 /// message field, so this script adds the derives to keep the Rust API compatible.
-const RELEASED_WITH_EQ: [&str; 2] = ["DriftSpectrum", "Node"];
+const RELEASED_WITH_EQ: [&str; 3] = ["DriftSpectrum", "Node", "PreviewDocumentRequest"];
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     // Read at run time: with `env!`, a cached build script from another checkout would use that checkout's path.
@@ -65,15 +70,17 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let flat_out = out.join("flat");
     derives::generate_without_details(descriptors.clone(), &flat_out)?;
     generator.compile_fds(descriptors.clone())?;
-    for package in [PACKAGE, INTERNAL_PACKAGE] {
+    for (package, added_methods) in [
+        (PACKAGE, &ADDED_METHODS[..]),
+        (INTERNAL_PACKAGE, &ADDED_INTERNAL_METHODS),
+    ] {
         let generated = out.join(format!("{package}.rs"));
         let flat_code = std::fs::read_to_string(flat_out.join(format!("{package}.rs")))?;
         let code = derives::copy_derives(&flat_code, &std::fs::read_to_string(&generated)?)?;
         let method_count = count_unary_methods(&descriptors, package);
-        std::fs::write(&generated, erase_unary::erase_unary_methods(&code, method_count)?)?;
+        let code = erase_unary::erase_unary_methods(&code, method_count)?;
+        std::fs::write(&generated, with_default_bodies(code, added_methods)?)?;
     }
-    let generated = out.join(format!("{PACKAGE}.rs"));
-    std::fs::write(&generated, with_default_bodies(std::fs::read_to_string(&generated)?)?)?;
     Ok(())
 }
 
@@ -87,8 +94,8 @@ fn count_unary_methods(descriptors: &FileDescriptorSet, package: &str) -> usize 
 
 /// Gives each added method a default body that returns `UNIMPLEMENTED`, so that implementations of the released traits
 /// still compile. tonic's `generate_default_stubs` is not used, because it removes the traits' associated stream types.
-fn with_default_bodies(mut code: String) -> Result<String, String> {
-    for method in ADDED_METHODS {
+fn with_default_bodies(mut code: String, methods: &[&str]) -> Result<String, String> {
+    for method in methods {
         // The two leading spaces exclude the client's `pub async fn` of the same name.
         let end = code
             .find(&format!("  async fn {method}("))
