@@ -204,6 +204,24 @@ mod tests {
     }
 
     #[test]
+    fn translates_a_unit_that_is_a_word() {
+        let in_unit = |unit: &str| {
+            let arguments = [
+                ("condition", Kind::Detail(facts("image-condition-grey-depth", []))),
+                ("value", Kind::Number("8".to_owned())),
+                ("unit", Kind::Text(unit.to_owned())),
+                ("range", Kind::Number("16".to_owned())),
+            ];
+            in_german(|| translate(&facts("image-outside-training", arguments))).unwrap()
+        };
+        assert_eq!(
+            in_unit("bits"),
+            "Graustufentiefe 8 Bit; das Modell wurde mit 16 Bit trainiert"
+        );
+        assert!(in_unit("mm").ends_with("16 mm trainiert"));
+    }
+
+    #[test]
     fn translates_nested_details_only_if_every_message_exists() {
         let known = radiation("radiation-source-nuclides");
         assert_eq!(

@@ -1,4 +1,4 @@
-//! Translates the names in a model's explanation: threat families, declaration fields and image model components.
+//! Translates the names in a model's explanation: threat families, declaration fields, image model components and units.
 //!
 //! Findings store these names as text, because their frozen wording includes them.
 
@@ -15,6 +15,7 @@ pub(super) fn is_term_argument(id: &str, argument: &str) -> bool {
     match argument {
         "family" => matches!(id, "score-of-declaration" | "trace-alarm"),
         "method" => id == "score-of-image",
+        "unit" => id == "image-outside-training",
         "key" => id.starts_with("factor-"),
         _ => false,
     }
@@ -34,6 +35,7 @@ fn translate_term(term: &str) -> String {
         "weapons" => family(ThreatFamily::Weapons),
         "people" => family(ThreatFamily::People),
         "undeclared" => family(ThreatFamily::Undeclared),
+        "bits" => say!("unit-bits"),
         "office" => say!("model-term-office"),
         "process type" => say!("model-term-process-type"),
         "import type" => say!("model-term-import-type"),

@@ -2,4 +2,5 @@
 mail-language = Langue des messages
 actor-via = { $who } via { $source }
 unit-points = points
+unit-bits = bits
 builder-words-example = banane, ananas
