@@ -1,12 +1,13 @@
 use std::collections::BTreeSet;
 
+use portcullis_domain::inspection::Stage;
 use portcullis_domain::version::Version;
 
 use crate::mishap::{DeviceFault, Field, FieldFault, FileFault, Mishap, Source, TruckFault};
 use crate::oracle::Violation;
 use crate::run::Runner;
 use crate::story::paperwork::{Format, Habit};
-use crate::story::{Cargo, Feature, SUSPECT, Story, Truck, container_number};
+use crate::story::{Cargo, Feature, SUSPECT, Story, Truck, YARD, container_number};
 use crate::{Campaign, compare_transports, measure_workload};
 
 #[test]
@@ -64,7 +65,7 @@ fn rare_combinations_have_no_violation() {
     assert_no_violation([
         1108, 20128, 20197, 20307, 20553, 20656, 20765, 20982, 21251, 21503, 21516, 21628, 21703, 21980, 22168, 23312,
         23579, 25793, 25886, 26406, 27777, 28507, 28988, 29855, 29998, 30334, 32031, 32476, 32921, 33024, 38955, 50648,
-        60053, 71299, 121189, 130654, 131032, 131287,
+        60053, 71299, 121189, 130654, 131032, 131287, 141069, 141142, 150688,
     ]);
 }
 
@@ -114,6 +115,64 @@ fn a_record_with_a_wrong_time_in_a_backlog_stops_its_truck() {
         story.add(SUSPECT, Mishap::Device(source, DeviceFault::Backlog));
         assert!(campaign.judge(&story).violations.is_empty(), "{story}");
     }
+}
+
+#[test]
+fn a_dirty_number_stops_only_a_container_that_it_cannot_belong_to() {
+    let mut story = Story::new(vec![Truck::compliant(SUSPECT, 640)]);
+    story.add(SUSPECT, Mishap::Field(Source::Xray, Field::Number, FieldFault::Wrong));
+    story.add(SUSPECT, Mishap::Truck(TruckFault::DirtyNumber));
+    let mut runner = Runner::new(Version::NEWEST).unwrap();
+    let mut stage_of = |story: &Story, id| {
+        let ledger = runner.play(story, &[]).unwrap().ledger;
+        ledger
+            .open_inspection(&container_number(id).parse().unwrap())
+            .unwrap()
+            .stage
+    };
+    assert_eq!(stage_of(&story, YARD), Stage::UnderReview);
+
+    story.mishaps.clear();
+    story.add(
+        SUSPECT,
+        Mishap::Field(Source::Camera, Field::Number, FieldFault::Unreadable),
+    );
+    assert_eq!(stage_of(&story, SUSPECT), Stage::Released);
+}
+
+#[test]
+fn a_ticket_reaches_a_truck_that_only_a_slow_clock_reports() {
+    let mut campaign = Campaign::new(Version::NEWEST).unwrap();
+    for camera in [
+        Mishap::Device(Source::Camera, DeviceFault::Stuck),
+        Mishap::File(Source::Camera, FileFault::Lost),
+    ] {
+        let suspect = Truck {
+            cargo: Cargo::ExcessMass,
+            ..Truck::compliant(SUSPECT, 640)
+        };
+        let mut story = Story::new(vec![Truck::compliant(2, 615), suspect, Truck::compliant(4, 655)]);
+        story.add(SUSPECT, camera);
+        story.add(SUSPECT, Mishap::Device(Source::Xray, DeviceFault::ClockOffSeconds(-45)));
+        assert!(campaign.judge(&story).violations.is_empty(), "{story}");
+    }
+}
+
+#[test]
+fn a_late_alarm_reaches_its_truck_after_the_clock_was_set_back() {
+    let suspect = Truck {
+        cargo: Cargo::NeutronSource,
+        ..Truck::compliant(SUSPECT, 600)
+    };
+    let mut story = Story::new(vec![Truck::compliant(2, 575), suspect, Truck::compliant(4, 650)]);
+    story.add(SUSPECT, Mishap::File(Source::Portal, FileFault::Late));
+    story.add(
+        SUSPECT,
+        Mishap::Device(Source::Portal, DeviceFault::ClockOffSeconds(-45)),
+    );
+    let ledger = Runner::new(Version::NEWEST).unwrap().play(&story, &[]).unwrap().ledger;
+    let case = ledger.open_inspection(&container_number(SUSPECT).parse().unwrap());
+    assert_eq!(case.unwrap().stage, Stage::UnderReview);
 }
 
 #[test]

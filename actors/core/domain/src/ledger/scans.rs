@@ -51,8 +51,9 @@ use crate::log::event::Event;
 use crate::log::outcome::Answer;
 use crate::screening::fusion::{FusionCase, Verdict};
 use crate::screening::inspection::{Inspection, Stage};
+use crate::screening::other_number::shows_other_number;
 use crate::screening::policy::Tier;
-use crate::screening::scans::{FIRST_SCAN_PASS, ScanResult, judge_scan};
+use crate::screening::scans::{FIRST_SCAN_PASS, ScanResult, judge_scan, require_review_of_number};
 use crate::screening::visit::Closure;
 use crate::sensing::evidence::Evidence;
 use crate::sensing::scan::{Analysis, FILES_MAX, FINDINGS_MAX, NAMES_MAX, PassTiming, Scan};
@@ -319,7 +320,12 @@ impl Ledger {
             adrift: &[],
             findings: &[],
         };
-        let verdict = judge_scan(policy, &scan, &fusion_input, copy_of.is_some());
+        let mut verdict = judge_scan(policy, &scan, &fusion_input, copy_of.is_some());
+        // On a trailer, the other number may be that of the second container.
+        let has_conflict = || scan.containers == 1 && analysis.evidence.iter().any(shows_other_number);
+        if self.legacy_has_conflict().unwrap_or_else(has_conflict) {
+            require_review_of_number(&mut verdict);
+        }
         let verdict = self.with_scan_gaps(verdict, &scan, &analysis.evidence);
         let suspicion = self.scan_suspicion(case.map(Arc::as_ref), &scan, &analysis, &verdict);
         let suspicion = suspicion.min(Self::suspicion_limit(case.map(Arc::as_ref), &scan, &analysis, &verdict));

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use crate::base::codec::{canonical, to_bytes};
 use crate::base::detail::{Detail, ToValue, Value};
-use crate::base::finding::{Exercise, Finding, is_exercise};
+use crate::base::finding::{Exercise, Finding, FindingCode, is_exercise};
 use crate::base::id::{
     CommandNo, Digest, EntryNo, Epoch, InspectionNo, LaneId, PassNo, SourceId, TerminalId, Timestamp,
 };
@@ -15,6 +15,7 @@ use crate::screening::drift::ChartKey;
 use crate::screening::fusion::{FusionCase, FusionRule, Reason, Verdict, applicable_requirements};
 use crate::screening::image_review::ImageReview;
 use crate::screening::live_pass::streamed_portal_alarm;
+use crate::screening::other_number::shows_other_number;
 use crate::screening::policy::{Policy, Tier};
 use crate::screening::report::RecordedReport;
 use crate::screening::rescan::GrantedRescan;
@@ -398,7 +399,8 @@ impl Inspection {
             .map(|sample_finding| sample_finding.finding.code);
         // Before cluster version 7, the wait for an analyst or a late record hid such a finding.
         let is_unflagged = || self.live_passes.is_recorded() && !self.is_flagged_by_sensors(&verdict);
-        if let Some(code) = codes.find(|code| ALWAYS_SUSPICIOUS.contains(code)).or(portal_alarm)
+        let mandatory = codes.find(|code| ALWAYS_SUSPICIOUS.contains(code)).or(portal_alarm);
+        if let Some(code) = mandatory.or_else(|| self.has_pass_with_other_number().then_some(FindingCode::OcrMismatch))
             && (verdict.tier == Tier::Release || is_unflagged())
         {
             if verdict.tier == Tier::Release || verdict.is_held_only_by_gate() {
@@ -409,6 +411,16 @@ impl Inspection {
             rank_reasons(&mut verdict);
         }
         verdict
+    }
+
+    /// Whether the camera of a called-up pass that counts read another container's number. From cluster version 7.
+    fn has_pass_with_other_number(&self) -> bool {
+        let mut counted = self
+            .evidence_set()
+            .into_iter()
+            .map(|index| &self.evidence[index as usize]);
+        self.live_passes.is_recorded()
+            && counted.any(|item| item.pass < FIRST_SCAN_PASS && shows_other_number(&item.evidence))
     }
 
     /// Returns the verdict that `policy` would reach from only the evidence that `conclusion` used. Holds, selections

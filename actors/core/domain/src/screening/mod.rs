@@ -20,6 +20,7 @@ pub mod instruction;
 pub(crate) mod join;
 pub(crate) mod lane_work;
 pub(crate) mod live_pass;
+pub(crate) mod other_number;
 pub mod policy;
 pub mod privacy;
 pub mod radiation_alarm;

@@ -209,6 +209,16 @@ pub(crate) fn judge_scan(policy: &Policy, scan: &Scan, case: &FusionCase<'_>, is
     verdict
 }
 
+/// Raises a scan's verdict to a review for a camera's mismatch, unless the policy has a rule for that.
+pub(crate) fn require_review_of_number(verdict: &mut Verdict) {
+    let (code, tier) = (FindingCode::OcrMismatch, Tier::Review);
+    let is_known = |reason: &Reason| matches!(reason, Reason::Found { code: known, .. } if *known == code);
+    if !verdict.reasons.iter().any(is_known) {
+        verdict.reasons.push(Reason::Found { code, tier });
+        rank_reasons(verdict);
+    }
+}
+
 /// Sorts the reasons by descending severity and sets the verdict's tier from the first.
 pub(super) fn rank_reasons(verdict: &mut Verdict) {
     verdict.reasons.retain(|reason| *reason != Reason::NothingAgainst);

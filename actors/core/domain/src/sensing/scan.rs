@@ -595,6 +595,9 @@ pub(crate) fn is_container_number(text: &EquipmentId) -> bool {
         .all(|flaw| flaw.code != FindingCode::EquipmentIdShape)
 }
 
+/// A number is a likely misreading of another if at most this many characters differ.
+pub(crate) const MISREAD_CHARS_MAX: usize = 2;
+
 /// Returns the Levenshtein distance between two container numbers.
 pub(crate) fn edit_distance(left: &EquipmentId, right: &EquipmentId) -> usize {
     let right = right.as_str().as_bytes();

@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 use super::notices::{NoticeChange, Severity, build_notice, is_flagged_by_analyst};
 use super::traffic::insert_bounded;
-use super::visits::{MISREAD_CHARS_MAX, ScanTarget};
+use super::visits::ScanTarget;
 use crate::base::codec::{Canonical, CodecError, Reader, put_tagged, take_tagged, to_bytes};
 use crate::base::finding::FindingCode;
 use crate::base::id::{Digest, InspectionNo};
@@ -24,7 +24,7 @@ use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::Tier;
 use crate::screening::scans::{MAX_SCAN_LEAD_MS, RecordedScan};
 use crate::screening::visit::{Cause, Closure};
-use crate::sensing::scan::{Scan, is_container_number};
+use crate::sensing::scan::{MISREAD_CHARS_MAX, Scan, is_container_number};
 
 /// Containers with a similar number are blocked only while the scan has fewer candidates than this. Mentioned
 /// containers are always blocked.

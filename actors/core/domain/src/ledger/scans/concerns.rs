@@ -438,6 +438,7 @@ impl Ledger {
                     })
             }));
             owners.extend(swapped);
+            owners.extend(self.owners_after_clock_step(traffic, view, (key, &traffic.unnumbered[&key])));
         } else if let Some(index) = named {
             let neighbours = view.vehicles.iter().enumerate().filter(|(other, vehicle)| {
                 let reach_ms = if other.abs_diff(index) <= QUEUE_LENGTH_MAX {

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use super::Scanner;
 use super::notices::reports_radiation;
 use super::registry::LOST_REVISION;
-use super::visits::MISREAD_CHARS_MAX;
 use crate::base::id::{DeviceId, Digest, InspectionNo};
 use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
@@ -19,7 +18,7 @@ use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::Tier;
 use crate::screening::scans::{ScanFlaw, ScanResult};
 use crate::sensing::evidence::Modality;
-use crate::sensing::scan::{Origin, Scan, edit_distance};
+use crate::sensing::scan::{MISREAD_CHARS_MAX, Origin, Scan, edit_distance};
 
 impl Ledger {
     pub(in crate::ledger) fn evolve_scanner(&mut self, position: LogPosition, actor: &Actor, event: Event) {

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 
 use super::traffic::{LaneTraffic, RecordKey, UnnumberedRecord, entries_around};
 use super::vehicles::LaneView;
-use super::visits::MISREAD_CHARS_MAX;
 use crate::base::finding::FindingCode;
 use crate::base::id::{DeviceId, Digest, InspectionNo, Timestamp};
 use crate::freight::equipment::EquipmentId;
@@ -13,7 +12,7 @@ use crate::ledger::Ledger;
 use crate::screening::join::{
     HEADWAY_MIN_MS, Interval, QUEUE_LENGTH_MAX, QUEUE_WAIT_MS, Vehicle, displaced_owners, owner_without_repeats,
 };
-use crate::sensing::scan::edit_distance;
+use crate::sensing::scan::{MISREAD_CHARS_MAX, edit_distance};
 
 /// A record normally reaches the ledger within this many windows of its vehicle's pass.
 pub(super) const DELIVERY_WINDOWS: u64 = 3;
@@ -38,17 +37,18 @@ impl LaneTraffic {
         Vec::from_iter([received_at].into_iter().chain(in_backlog))
     }
 
+    fn first_delivery(&self, vehicle: &Vehicle<'_>) -> Option<Timestamp> {
+        let sightings = vehicle
+            .0
+            .iter()
+            .filter_map(|item| self.sightings.get(&(item.at, item.visit)));
+        sightings.map(|sighted| sighted.received_at).min()
+    }
+
     /// Whether two close vehicles were delivered in another order than their stated times suggest. If a clock caused
     /// that, matching by order gives each the other's records.
     pub(super) fn is_delivered_out_of_order(&self, one: &Vehicle<'_>, other: &Vehicle<'_>, window_ms: u64) -> bool {
-        let first_delivery = |vehicle: &Vehicle<'_>| {
-            let sightings = vehicle
-                .0
-                .iter()
-                .filter_map(|item| self.sightings.get(&(item.at, item.visit)));
-            sightings.map(|sighted| sighted.received_at).min()
-        };
-        let (Some(one_at), Some(other_at)) = (first_delivery(one), first_delivery(other)) else {
+        let (Some(one_at), Some(other_at)) = (self.first_delivery(one), self.first_delivery(other)) else {
             return false;
         };
         let reach_ms = DELIVERY_WINDOWS * window_ms;
@@ -179,6 +179,55 @@ impl Ledger {
             }
         };
         view.vehicles.iter().filter(is_owner).collect()
+    }
+
+    /// Returns the vehicles that were first reported within a record's window, and have no certain record of its device.
+    /// If their stated time is outside that window, a wrong clock may have moved it.
+    pub(super) fn delivered_during<'v, 'a>(
+        &self,
+        traffic: &LaneTraffic,
+        view: &'v LaneView<'a>,
+        (key, record): (RecordKey, &UnnumberedRecord),
+    ) -> impl Iterator<Item = &'v Vehicle<'a>> {
+        let (window_ms, during) = (self.match_window_ms(record), traffic.observation(key).during);
+        view.vehicles.iter().filter(move |vehicle| {
+            let delivery = traffic.first_delivery(vehicle).map(Interval::instant);
+            delivery.is_some_and(|delivery| delivery.gap_ms(during) <= window_ms)
+                && vehicle.is_near(during, QUEUE_WAIT_MS)
+                && !vehicle.is_near(during, window_ms)
+                && !self.has_certain_record(view, vehicle, record)
+        })
+    }
+
+    /// A device delivers in order, so its clock may have been set back if it first delivered a later record that
+    /// fits no vehicle. Returns the next vehicles from that record on that have no certain record of the device.
+    pub(super) fn owners_after_clock_step<'v, 'a>(
+        &self,
+        traffic: &LaneTraffic,
+        view: &'v LaneView<'a>,
+        (key, record): (RecordKey, &UnnumberedRecord),
+    ) -> Vec<&'v Vehicle<'a>> {
+        let is_earlier_delivery = |other: &&RecordKey| {
+            (HEADWAY_MIN_MS..=QUEUE_WAIT_MS).contains(&other.0.millis_since(key.0))
+                && traffic
+                    .unnumbered
+                    .get(*other)
+                    .is_some_and(|item| item.source < record.source)
+        };
+        let fits_no_vehicle = |other: &&RecordKey| {
+            let vehicle = self.attribute_to_vehicle(traffic, **other);
+            vehicle.is_none_or(|vehicle| vehicle.is_contested)
+        };
+        let Some(&(at, _)) = view.records.iter().rfind(is_earlier_delivery).filter(fits_no_vehicle) else {
+            return Vec::new();
+        };
+        let following = view.vehicles.iter().filter(|vehicle| {
+            at.millis_since(vehicle.last_seen()) <= self.match_window_ms(record)
+                && vehicle.is_near(Interval::instant(at), QUEUE_WAIT_MS)
+        });
+        let next = following.take(QUEUE_LENGTH_MAX);
+        next.filter(|vehicle| !self.has_certain_record(view, vehicle, record))
+            .collect()
     }
 
     /// Whether `records[position]` is usable, but a queue may have put it in the place of an unusable record of `vehicle`.

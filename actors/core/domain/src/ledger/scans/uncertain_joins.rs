@@ -123,8 +123,27 @@ impl Ledger {
             return owners.into_iter().map(attribute).filter(is_single_empty).collect();
         }
         let expected_mass = |vehicle: &Vehicle<'_>| self.expected_mass(&attribute(vehicle));
-        let overloaded = self.overloaded_owners(traffic, view, (key, record), &owners, &expected_mass);
-        overloaded.into_iter().flatten().map(attribute).collect()
+        let overloaded_among = |owners: &[&'v Vehicle<'a>]| {
+            self.overloaded_owners(traffic, view, (key, record), owners, &expected_mass)
+                .unwrap_or_default()
+        };
+        let mut overloaded = overloaded_among(&owners);
+        // A vehicle with a doubtful time can be a further suspect, but changes nothing for the others.
+        let mistimed = self.delivered_during(traffic, view, (key, record));
+        let mistimed = Vec::from_iter(
+            mistimed
+                .filter(|item| !self.has_conflict(traffic, item))
+                .take(OWNERS_MAX),
+        );
+        if !mistimed.is_empty() {
+            add_vehicles(&mut owners, mistimed.iter().copied());
+            let is_mistimed = |vehicle: &&Vehicle<'_>| mistimed.iter().any(|other| std::ptr::eq(*other, *vehicle));
+            add_vehicles(
+                &mut overloaded,
+                overloaded_among(&owners).into_iter().filter(is_mistimed),
+            );
+        }
+        overloaded.into_iter().map(attribute).collect()
     }
 
     /// Returns the `owners` that a weighing is too heavy for, unless an assignment of the nearby weighings explains it.
@@ -176,15 +195,16 @@ impl Ledger {
                     .any(|owner| !owner.shares_device_with(vehicle) && is_too_heavy_for(owner))
         };
         let may_belong = |weighing: usize, index: usize| {
-            let ((_, during, owners), vehicle) = (&weighings[weighing], vehicles[index]);
-            // A vehicle of unknown mass would explain any weighing, so it gets only its nearest.
+            let ((kg, during, owners), vehicle) = (&weighings[weighing], vehicles[index]);
+            // A vehicle of unknown mass would explain any weighing within its bound, so it gets only its nearest.
+            let explains_any = expected[index].is_unknown() && !expected[index].is_exceeded_by(*kg);
             let is_nearest = || {
                 weighings
                     .iter()
                     .all(|(_, other, _)| vehicle.gap_ms(*other) >= vehicle.gap_ms(*during))
             };
             owners.iter().any(|owner| std::ptr::eq(*owner, vehicle))
-                && (!expected[index].is_unknown() || (is_nearest() && !may_be_an_owner(vehicle)))
+                && (!explains_any || (is_nearest() && !may_be_an_owner(vehicle)))
         };
         let payloads_kg = Vec::from_iter(weighings.iter().map(|(payload_kg, ..)| *payload_kg));
         let overloaded = overloaded_vehicles(&payloads_kg, 0, &expected, may_belong);

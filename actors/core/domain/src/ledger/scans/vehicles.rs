@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 use super::Scanner;
 use super::owners::DELIVERY_WINDOWS;
 use super::traffic::{LaneTraffic, RecordKey, UnnumberedRecord, entries_around};
-use super::visits::MISREAD_CHARS_MAX;
 use crate::base::id::{DeviceId, Digest, InspectionNo, Timestamp};
 use crate::freight::equipment::EquipmentId;
 use crate::ledger::Ledger;
@@ -14,7 +13,7 @@ use crate::screening::join::{
     HEADWAY_MIN_MS, Interval, Sighting, Vehicle, group_into_vehicles, merge_vehicles, unexplained_reads,
 };
 use crate::sensing::evidence::Modality;
-use crate::sensing::scan::{PassTiming, Scan, edit_distance};
+use crate::sensing::scan::{MISREAD_CHARS_MAX, PassTiming, Scan, edit_distance};
 
 /// The maximum number of records, and of sightings, in a view.
 const VIEW_ENTRIES_MAX: usize = 200;

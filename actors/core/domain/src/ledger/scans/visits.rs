@@ -20,7 +20,7 @@ use crate::screening::inspection::Inspection;
 use crate::screening::policy::Tier;
 use crate::screening::scans::RecordedScan;
 use crate::screening::visit::Closure;
-use crate::sensing::scan::{is_container_number, placeholder_number};
+use crate::sensing::scan::{MISREAD_CHARS_MAX, is_container_number, placeholder_number};
 
 /// A scan up to 1 hour after departure still belongs to the visit, because the scanner may be located past the gate
 /// that reports departures.
@@ -31,8 +31,6 @@ pub(in crate::ledger) const DOCUMENT_TIMEOUT_MS: u64 = 7 * 24 * 3600 * 1000;
 /// container by its lane, revised by its scanner, or assigned by an officer. Applies only if the record needs no
 /// review.
 const UNIDENTIFIED_TIMEOUT_MS: u64 = 3600 * 1000;
-/// A number is a likely misreading of another if at most this many characters differ.
-pub(super) const MISREAD_CHARS_MAX: usize = 2;
 const CANDIDATES_MAX: usize = 10;
 
 /// The visit that a scan should be attached to, for one of its containers.
