@@ -325,7 +325,7 @@ async fn archive_reading(
         Ok(Some(content)) => archive.put(fate, digest, content).await,
         Ok(None) => {
             // This reading is permanently lost, so it must not block the rest of the batch.
-            tracing::error!(%inspection, %digest, "readings are on no node any more and cannot be archived");
+            tracing::error!(%inspection, %digest, "readings are missing from all nodes and cannot be archived");
             Ok(())
         }
         Err(error) => Err(error.to_string()),

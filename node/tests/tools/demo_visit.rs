@@ -226,7 +226,7 @@ async fn demo_supports_user_scans_image_review_and_a_detector_drill() {
     let radioactive = wait_for_case(&demo, "search Co-60 --outcome held").await;
     let shown = run(&demo, "", &format!("show {radioactive} -o table")).await.stdout;
     assert!(
-        shown.contains("Closed by: two officers") && shown.lines().count() < 45,
+        shown.contains("To be resolved by: two officers") && shown.lines().count() < 45,
         "{shown}"
     );
 

@@ -169,7 +169,7 @@ impl MetricSources {
                 .with_value(replication.alone),
             MetricFamily::gauge(
                 "portcullis_readings_lost",
-                "Raw readings that are on no node any more. Each is counted by one node, so sum over the nodes.",
+                "Raw readings that are missing from all nodes. Each is counted by one node, so sum over the nodes.",
             )
             .with_value(replication.lost),
             MetricFamily::gauge(
@@ -179,7 +179,7 @@ impl MetricSources {
             .with_value(personal.missing.saturating_sub(personal_lost)),
             MetricFamily::gauge(
                 "portcullis_personal_records_lost",
-                "Personal records that are on no node any more. Every node counts them all.",
+                "Personal records that are missing from all nodes. Every node counts them all.",
             )
             .with_value(personal_lost),
             MetricFamily::gauge(

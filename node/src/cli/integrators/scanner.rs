@@ -437,7 +437,11 @@ async fn show(cluster: &Cluster, output: &mut Output, inspection: &str, to: Opti
         let mut text = format!(
             "{} (insp-{inspection}){}\n",
             case.equipment_id,
-            if case.scans.is_empty() { " has no scan." } else { "" }
+            if case.scans.is_empty() {
+                " has no scanner record."
+            } else {
+                ""
+            }
         );
         text += &layout.section("Scans", |layout| {
             case_file::scans::render(&case, &response.records, layout)

@@ -338,7 +338,7 @@ impl ReadingStore {
         // Retry these last, because the node that has them may be down for a long time.
         progress.missing.append(&mut unavailable);
         if let Some((first, _)) = lost.first() {
-            tracing::error!(inspection = %first, readings = lost.len(), "readings are on no node any more");
+            tracing::error!(inspection = %first, readings = lost.len(), "readings are missing from all nodes");
             // Only the first node in a reading's preference list counts it as lost, to avoid double counting.
             for (inspection, digest) in &lost {
                 if progress.layout.preference_list(*inspection).first() == Some(&self.0.node_id) {

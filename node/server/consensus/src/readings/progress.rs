@@ -24,7 +24,7 @@ pub(super) struct CopyProgress {
     pub(super) deletion_cursor: u64,
     /// Readings whose only copy is on this node, because no other node stores readings.
     pub(super) unreplicated: u64,
-    /// Readings that are on no node any more.
+    /// Readings that are missing from all nodes.
     pub(super) lost: u64,
     /// The lost count from before the scan restarted. It is reported until the rescan completes.
     pub(super) lost_before_rescan: u64,

@@ -324,7 +324,7 @@ due-to-leave = Due out
 ## Release gate
 
 release-gate = Open release conditions
-release-gate-closed-by = Closed by:
+release-gate-closed-by = To be resolved by:
 release-gate-hit = Review the hit
 release-gate-find = Case with the find
 release-gate-more-finds = and { $count } more

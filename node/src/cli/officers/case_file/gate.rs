@@ -9,7 +9,7 @@ pub(super) fn render(entries: &[v1::GateEntry], layout: Layout) -> String {
     let line = |entry: &v1::GateEntry| {
         let mut line = format!("{} {}", entry.description, entry.next_step);
         if !entry.closed_by.is_empty() {
-            line = format!("{line} Closed by: {}.", entry.closed_by.replace('_', " "));
+            line = format!("{line} To be resolved by: {}.", entry.closed_by.replace('_', " "));
         }
         if entry.emergency_overrides {
             line.push_str(" An emergency release (--alone) overrides it.");
