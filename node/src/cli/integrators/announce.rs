@@ -648,6 +648,14 @@ mod tests {
             .collect()
     }
 
+    /// The function code is 9 for an original, 4 for a correction and 1 for a cancellation.
+    fn tea_declaration(function: u8) -> String {
+        format!(
+            "<Declaration><FunctionCode>{function}</FunctionCode><GoodsShipment><GovernmentAgencyGoodsItem><Commodity>\
+             <Description>Tea</Description></Commodity></GovernmentAgencyGoodsItem></GoodsShipment></Declaration>"
+        )
+    }
+
     fn announcement(container: DeclaredContainer) -> Announcement {
         Announcement {
             equipment: container.equipment,
@@ -712,8 +720,9 @@ mod tests {
     #[test]
     fn typed_findings_keep_the_request_id_and_are_listed_once() {
         let equipment = parse_equipment_id("MSKU1234565").unwrap();
-        let read = |path: &std::path::Path| read_containers(path, Some(equipment.clone())).ok();
-        let mut containers = declarations().into_iter().find_map(|path| read(&path)).unwrap();
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(file.path(), tea_declaration(9)).unwrap();
+        let mut containers = read_containers(file.path(), Some(equipment)).unwrap();
         let mut typed = announcement(containers.remove(0));
         typed.findings = vec![Finding::exercise()];
         let mut old = typed.clone();
@@ -745,17 +754,11 @@ mod tests {
         let file = tempfile::NamedTempFile::new().unwrap();
         let container = || parse_equipment_id("MSKU1234565").unwrap();
         let refusal = || read_containers(file.path(), Some(container())).unwrap_err().to_string();
-        let message = |function: u8| {
-            format!(
-                "<Declaration><FunctionCode>{function}</FunctionCode><GoodsShipment><GovernmentAgencyGoodsItem><Commodity>\
-                 <Description>Tea</Description></Commodity></GovernmentAgencyGoodsItem></GoodsShipment></Declaration>"
-            )
-        };
-        std::fs::write(file.path(), message(4)).unwrap();
+        std::fs::write(file.path(), tea_declaration(4)).unwrap();
         assert!(refusal().contains("inspection amend"), "{}", refusal());
         let corrected = read_amended_container(file.path(), container()).unwrap().unwrap();
         assert_eq!(corrected.manifest.goods[0].description, "Tea");
-        std::fs::write(file.path(), message(1)).unwrap();
+        std::fs::write(file.path(), tea_declaration(1)).unwrap();
         assert!(refusal().contains("inspection withdraw"), "{}", refusal());
         std::fs::write(file.path(), "%PDF-1.7\n").unwrap();
         assert!(refusal().contains("this is a PDF document"), "{}", refusal());
