@@ -65,7 +65,7 @@ fn rare_combinations_have_no_violation() {
     assert_no_violation([
         1108, 20128, 20197, 20307, 20553, 20656, 20765, 20982, 21251, 21503, 21516, 21628, 21703, 21980, 22168, 23312,
         23579, 25793, 25886, 26406, 27777, 28507, 28988, 29855, 29998, 30334, 32031, 32476, 32921, 33024, 38955, 50648,
-        60053, 71299, 121189, 130654, 131032, 131287, 141069, 141142, 150688,
+        60053, 71299, 121189, 130654, 131032, 131287, 141069, 141142, 150688, 160435, 160482,
     ]);
 }
 
@@ -156,6 +156,40 @@ fn a_ticket_reaches_a_truck_that_only_a_slow_clock_reports() {
         story.add(SUSPECT, Mishap::Device(Source::Xray, DeviceFault::ClockOffSeconds(-45)));
         assert!(campaign.judge(&story).violations.is_empty(), "{story}");
     }
+}
+
+#[test]
+fn a_ticket_with_a_wrong_time_reaches_its_truck_behind_one_with_conflicting_numbers() {
+    let mut campaign = Campaign::new(Version::NEWEST).unwrap();
+    for source in [Source::Camera, Source::Xray] {
+        let suspect = Truck {
+            cargo: Cargo::ExcessMass,
+            ..Truck::compliant(SUSPECT, 640)
+        };
+        let mut story = Story::new(vec![Truck::compliant(2, 570), suspect]);
+        story.add(2, Mishap::Field(source, Field::Number, FieldFault::Wrong));
+        story.add(
+            SUSPECT,
+            Mishap::Device(Source::Scale, DeviceFault::ClockOffSeconds(-45)),
+        );
+        assert!(campaign.judge(&story).violations.is_empty(), "{story}");
+    }
+}
+
+#[test]
+fn a_waiting_followers_record_does_not_replace_a_damaged_one() {
+    let suspect = Truck {
+        cargo: Cargo::WeakGammaSource,
+        ..Truck::compliant(SUSPECT, 640)
+    };
+    let mut story = Story::new(vec![suspect, Truck::compliant(4, 680)]);
+    story.add(SUSPECT, Mishap::File(Source::Portal, FileFault::ZeroFilled));
+    story.add(4, Mishap::Truck(TruckFault::WaitsAfterPortalSeconds(150)));
+    let mut campaign = Campaign::new(Version::NEWEST).unwrap();
+    assert!(campaign.judge(&story).violations.is_empty(), "{story}");
+
+    story.trucks.insert(0, Truck::compliant(2, 615));
+    assert!(campaign.judge(&story).violations.is_empty(), "{story}");
 }
 
 #[test]

@@ -270,13 +270,17 @@ impl Ledger {
             let has_competing_record = times
                 .get(last_index + 1)
                 .is_some_and(|next| next.during.from.millis_since(vehicle.last_seen()) <= window_ms);
-            attribute(
-                vehicle,
-                is_contested || is_already_identified(vehicle),
-                times[last_index].during,
-            )
-            .filter(|_| !has_competing_record && !self.is_out_of_order(vehicle, &vehicles))
-            .filter(|_| !self.may_replace_unusable_record(traffic, (&same_scanner, position), vehicle, &vehicles))
+            let is_contested = is_contested || is_already_identified(vehicle);
+            attribute(vehicle, is_contested, times[last_index].during)
+                .filter(|_| !has_competing_record && !self.is_out_of_order(vehicle, &vehicles))
+                .filter(|_| {
+                    !self.may_replace_unusable_record(
+                        traffic,
+                        (&same_scanner, position),
+                        (vehicle, is_contested),
+                        &vehicles,
+                    )
+                })
         })
     }
 
@@ -370,7 +374,7 @@ impl Ledger {
             source.is_waiting()
         };
         // A contested portal record without an alarm is safe to join: an alarm in any competing record blocks the
-        // container anyway.
+        // container anyway, and an unusable one prevents the attribution.
         let is_unremarkable_portal = is_unremarkable && record.is_portal;
         // There is no way to map the regions of an image to several containers.
         let containers_max = if record.has_image { 1 } else { CONTAINERS_MAX };

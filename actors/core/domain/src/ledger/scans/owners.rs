@@ -230,35 +230,48 @@ impl Ledger {
             .collect()
     }
 
-    /// Whether `records[position]` is usable, but a queue may have put it in the place of an unusable record of `vehicle`.
-    /// Joining it would then pass a check that was never made.
+    /// Whether `records[position]` is usable, but competes with an unusable record for `vehicle`, or a queue may have put
+    /// it in that record's place. Joining it would then pass a check that was never made.
     pub(super) fn may_replace_unusable_record(
         &self,
         traffic: &LaneTraffic,
         (records, position): (&[RecordKey], usize),
-        vehicle: &Vehicle<'_>,
+        (vehicle, is_contested): (&Vehicle<'_>, bool),
         vehicles: &[Vehicle<'_>],
     ) -> bool {
         if let Some(may_replace) = self.legacy_may_replace_unusable_record() {
             return may_replace;
         }
-        let is_unusable = |index: &usize| {
-            let (_, id) = records[*index];
-            let mut copies = self
-                .inspections_with_scan(id)
-                .filter_map(|no| self.cases.get(no)?.scan(id));
+        let Some(record) = traffic.unnumbered.get(&records[position]) else {
+            return false;
+        };
+        let is_unusable = |key: RecordKey| {
+            // After a retracted join, only the detached copy is left.
+            let former = traffic.unnumbered.get(&key).into_iter().flat_map(|item| &item.joined);
+            let holders = self.inspections_with_scan(key.1).chain(former.copied());
+            let mut copies = holders.filter_map(|no| self.cases.get(no)?.scan(key.1));
             copies.any(|item| item.scan.is_damaged() || item.scan.has_finding(FindingCode::DeviceFault))
         };
         let may_be_of_vehicle = |index: usize| {
             let times = Vec::from_iter(records.iter().map(|key| traffic.observation(*key)));
-            traffic.unnumbered.get(&records[index]).is_some_and(|record| {
-                let unsettled = Vec::from_iter(vehicles.iter().filter(|item| !item.was_seen_by(Some(&record.scanner))));
-                let owners = displaced_owners(&times, index, &unsettled, self.tolerance_of(record));
-                owners.into_iter().any(|owner| std::ptr::eq(unsettled[owner], vehicle))
-            })
+            let unsettled = Vec::from_iter(vehicles.iter().filter(|item| !item.was_seen_by(Some(&record.scanner))));
+            let owners = displaced_owners(&times, index, &unsettled, self.tolerance_of(record));
+            owners.into_iter().any(|owner| std::ptr::eq(unsettled[owner], vehicle))
         };
-        let earlier = position.saturating_sub(QUEUE_LENGTH_MAX)..position;
-        !is_unusable(&position) && earlier.filter(is_unusable).any(may_be_of_vehicle)
+        let is_near = |key: &RecordKey| vehicle.is_near(traffic.observation(*key).during, self.match_window_ms(record));
+        let named = vehicle.0.iter().filter(|item| item.scanner() == Some(&record.scanner));
+        let named = named.filter_map(|item| Some((item.at, item.record?.1)));
+        let mut rivals = records.iter().copied().filter(is_near).chain(named);
+        // Nothing shows whether a rival was usable once its visit has lapsed. That prevents a join, but retracts none.
+        let is_forgotten = |key: RecordKey| {
+            traffic.unnumbered.get(&key).is_some_and(|item| item.joined.is_empty())
+                && self.inspections_with_scan(key.1).all(|no| self.cases.get(no).is_none())
+                && record.joined.is_empty()
+        };
+        let mut earlier = position.saturating_sub(QUEUE_LENGTH_MAX)..position;
+        !is_unusable(records[position])
+            && ((is_contested && rivals.any(|key| is_unusable(key) || is_forgotten(key)))
+                || earlier.any(|index| is_unusable(records[index]) && may_be_of_vehicle(index)))
     }
 
     /// Returns the traffic around `at` in which to look for a record's owners. For a misread record, its scanner's

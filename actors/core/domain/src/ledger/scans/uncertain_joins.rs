@@ -122,7 +122,11 @@ impl Ledger {
             });
             return owners.into_iter().map(attribute).filter(is_single_empty).collect();
         }
-        let expected_mass = |vehicle: &Vehicle<'_>| self.expected_mass(&attribute(vehicle));
+        // Conflicting numbers are not those of a trailer, so their masses do not add up.
+        let expected_mass = |vehicle: &Vehicle<'_>| match self.has_conflict(traffic, vehicle) {
+            true => ExpectedMass::of([None].into_iter()),
+            false => self.expected_mass(&attribute(vehicle)),
+        };
         let overloaded_among = |owners: &[&'v Vehicle<'a>]| {
             self.overloaded_owners(traffic, view, (key, record), owners, &expected_mass)
                 .unwrap_or_default()

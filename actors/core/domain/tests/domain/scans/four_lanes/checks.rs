@@ -62,6 +62,86 @@ fn a_check_passes_only_with_evidence() {
 }
 
 #[test]
+fn a_sound_record_replaces_a_faulty_one_if_the_truck_returns_at_once() {
+    let mut site = Site::new(Transport::Files);
+    site.declare_default_cargo(CONTAINER);
+    let faulty = Load {
+        vendor_alarm: Some(FindingCode::DeviceFault),
+        ..Load::default()
+    };
+    let now = site.ledger.now();
+    site.write_record(Radiation, &[], now, faulty);
+    site.write_record(Radiography, &[CONTAINER], now, Load::default());
+    site.advance(JOIN_WAIT_MS);
+    assert_eq!(site.case(CONTAINER).scans.len(), 2);
+
+    site.drive(CONTAINER);
+    let case = site.case(CONTAINER);
+    assert_eq!(case.scans.len(), 5);
+    assert!(case.scans[2..].iter().all(|scan| case.flaw_of(scan).is_none()));
+}
+
+#[test]
+fn a_sound_record_is_not_joined_to_a_truck_that_may_own_a_faulty_one() {
+    for faulty_numbers in [&[][..], &[CONTAINER]] {
+        for is_faulty_first in [true, false] {
+            let mut site = Site::new(Transport::Files);
+            site.declare_default_cargo(CONTAINER);
+            let now = site.ledger.now();
+            site.advance(MINUTE_MS);
+            site.write_record(Radiography, &[CONTAINER], now.plus_millis(20_000), Load::default());
+            for is_faulty in [is_faulty_first, !is_faulty_first] {
+                let load = Load {
+                    vendor_alarm: is_faulty.then_some(FindingCode::DeviceFault),
+                    ..Load::default()
+                };
+                match is_faulty {
+                    true => site.write_record(Radiation, faulty_numbers, now, load),
+                    false => site.write_record(Radiation, &[], now.plus_millis(40_000), load),
+                };
+                site.advance(JOIN_WAIT_MS);
+            }
+            let case = site.case(CONTAINER);
+            let sound = case
+                .scans
+                .iter()
+                .find(|item| item.scan.captured_at == now.plus_millis(40_000));
+            assert_eq!(
+                sound.map(|item| item.detached),
+                (!is_faulty_first).then_some(true),
+                "{faulty_numbers:?}"
+            );
+        }
+    }
+}
+
+#[test]
+fn a_rival_is_still_not_joined_after_a_faulty_record_has_lapsed() {
+    let mut site = Site::new(Transport::Files);
+    site.declare_default_cargo(CONTAINER);
+    site.declare_default_cargo(OTHER_CONTAINER);
+    let start = site.ledger.now();
+    let at = |seconds: u64| start.plus_millis(seconds * 1000);
+    let faulty = Load {
+        vendor_alarm: Some(FindingCode::DeviceFault),
+        ..Load::default()
+    };
+    site.advance(2 * MINUTE_MS);
+    site.write_record(Radiography, &[OTHER_CONTAINER], at(20), Load::default());
+    site.write_record(Radiography, &[CONTAINER], at(45), Load::default());
+    site.write_record(Radiation, &[], at(10), Load::default());
+    let lost = site.write_record(Radiation, &[], at(40), faulty);
+    let rival = site.write_record(Radiation, &[], at(70), Load::default());
+    site.advance(2 * 60 * MINUTE_MS);
+
+    let source = site.ledger.inspections_with_scan(lost.id).next().unwrap();
+    site.cluster(ClusterCommand::LapseVisit { inspection: source }).unwrap();
+    site.advance(JOIN_WAIT_MS);
+    assert!(site.ledger.inspection(source).is_none());
+    assert!(site.case(CONTAINER).scan(rival.id).is_none());
+}
+
+#[test]
 fn a_release_names_the_silent_optional_device_even_after_the_visit() {
     for is_gate_scan in [false, true] {
         for_each_transport(ALL_TRANSPORTS, |site| {
