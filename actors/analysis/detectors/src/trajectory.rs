@@ -53,13 +53,15 @@ impl Trajectory {
         )
     }
 
-    /// Records a finding first observed at `sample`, deduplicated by code and field. If the size limits leave no room,
-    /// the least important findings are evicted, newest first. For example, an alarm evicts data quality notes. The new
-    /// finding is dropped if there is nothing less important to evict.
+    /// Records a finding first observed at `sample`, deduplicated by code and field, and a camera's read also by its
+    /// text. If the size limits leave no room, the least important findings are evicted, newest first. For example, an
+    /// alarm evicts data quality notes. The new finding is dropped if there is nothing less important to evict.
     pub fn add_finding(&mut self, sample: SampleNo, finding: Finding) {
         self.is_unusable |= finding.marks_defective_image() || finding.code == FindingCode::DeviceFault;
-        let is_duplicate =
-            |existing: &SampleFinding| existing.finding.code == finding.code && existing.finding.field == finding.field;
+        let is_duplicate = |existing: &SampleFinding| match finding.code {
+            FindingCode::OcrMismatch | FindingCode::OcrUncertain => existing.finding == finding,
+            code => existing.finding.code == code && existing.finding.field == finding.field,
+        };
         if self.findings.iter().any(is_duplicate) {
             return;
         }

@@ -19,6 +19,8 @@ use crate::{sensor_evidence, with_sample_numbers};
 
 const FILE_BYTES_MAX: usize = 4096;
 const NUMBER_BYTES_MAX: usize = 24;
+/// A text this short names no container, and must not weaken the read beside it.
+const SIZE_CODE_BYTES: usize = 4;
 /// The OCR confidence to assume, because the files do not state a confidence. Gate cameras read at least this share of
 /// container numbers correctly.
 const CONFIDENCE_PERMILLE: u32 = 950;
@@ -222,6 +224,7 @@ impl Markings {
     fn recognition(&self, subject: &ScanSubject<'_>) -> Recognition {
         let expected = subject.declared.equipment;
         let mut numbers = self.numbers.clone();
+        numbers.retain(|number| number.len() > SIZE_CODE_BYTES);
         if numbers.iter().any(|number| number == expected.as_str()) {
             numbers = vec![expected.as_str().to_owned()];
         } else if is_placeholder(expected) || numbers.len() < usize::from(subject.containers) {

@@ -27,12 +27,15 @@ mod differences;
 mod numbers;
 mod seal;
 
+use std::collections::BTreeSet;
+
 use portcullis_domain::detail;
 use portcullis_domain::equipment::{EquipmentId, Iso6346};
 use portcullis_domain::evidence::{DetectionCapability, ThreatFamily, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::{OcrCandidate, Recognition};
+use portcullis_domain::scan::CONTAINERS_MAX;
 
 use self::confusion::ReadQuality;
 use self::differences::describe_differences;
@@ -40,7 +43,7 @@ use self::numbers::{NumberModel, OcrText};
 use crate::interpretation::{Interpretation, WEIGHT_CAP, log_sum_exp, milli_decibans};
 
 /// Name and version of this interpreter.
-pub const VERSION: &str = "ocr-match/2";
+pub const VERSION: &str = "ocr-match/3";
 
 /// A read is ignored unless a candidate has at least this confidence, in thousandths.
 pub const CONFIDENCE_MIN: u32 = 300;
@@ -129,8 +132,10 @@ impl CameraRead {
         })
     }
 
-    fn best_text(&self) -> Option<&OcrText> {
-        self.texts.first().map(|(text, _)| text)
+    /// Returns the candidates that tie for the highest confidence, at most one for each container of a trailer.
+    fn best_texts(&self) -> impl Iterator<Item = &OcrText> {
+        let best = self.texts.chunk_by(|a, b| a.1 <= b.1).next();
+        best.into_iter().flatten().take(CONTAINERS_MAX).map(|(text, _)| text)
     }
 }
 
@@ -242,14 +247,15 @@ fn assess_reads(
     model: &NumberModel,
     is_iso_number: bool,
 ) -> (DetectionCapability, Vec<Finding>) {
-    let mismatch = reads
+    let mismatches = reads
         .iter()
-        .find(|camera_read| camera_read.candidate_ratio <= 1.0 / DECISIVE_RATIO);
+        .filter(|camera_read| camera_read.candidate_ratio <= 1.0 / DECISIVE_RATIO);
+    let mismatch = mismatches.clone().next();
     let exact = reads.iter().any(|camera_read| camera_read.has_exact_match);
     let Some(reported) = mismatch.or_else(|| reads.first()) else {
         return (DetectionCapability::Shielded, Vec::new());
     };
-    let Some(read) = reported.best_text() else {
+    let Some(read) = reported.best_texts().next() else {
         return (DetectionCapability::Shielded, Vec::new());
     };
     if exact && mismatch.is_none() {
@@ -260,7 +266,7 @@ fn assess_reads(
         let detail = detail!("ocr-check-digit-wrong", read, expected = digit.expected);
         findings.push(Finding::typed(FindingCode::CheckDigitWrong, "ocr", detail));
     }
-    let differences = || {
+    let differences = |read: &OcrText| {
         let difference = describe_differences(&read.symbols, model.symbols());
         detail!("ocr-number-differs", read, announced, difference)
     };
@@ -280,9 +286,17 @@ fn assess_reads(
             } else {
                 DetectionCapability::Degraded
             };
-            (ability, FindingCode::OcrMismatch, differences())
+            // Each text is reported, so that a slight misreading does not hide another container's number.
+            let texts = BTreeSet::from_iter(mismatches.flat_map(CameraRead::best_texts));
+            let finding = |text| Finding::typed(FindingCode::OcrMismatch, "ocr", differences(text));
+            findings.extend(texts.into_iter().map(finding));
+            return (ability, findings);
         }
-        None => (DetectionCapability::Degraded, FindingCode::OcrUncertain, differences()),
+        None => (
+            DetectionCapability::Degraded,
+            FindingCode::OcrUncertain,
+            differences(read),
+        ),
     };
     findings.push(Finding::typed(code, "ocr", detail));
     (ability, findings)

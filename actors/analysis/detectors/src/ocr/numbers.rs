@@ -78,6 +78,8 @@ pub(super) struct CheckDigit {
     pub(super) is_valid: bool,
 }
 
+const NUMBER_SYMBOLS: usize = 11;
+const SIZE_CODE_SYMBOLS: usize = 4;
 /// A longer text cannot be a container number, even allowing for OCR errors.
 const SYMBOLS_MAX: usize = 24;
 /// A text with this many legible characters counts as complete. A number has eleven, so one may be missing.
@@ -91,8 +93,16 @@ impl fmt::Display for OcrText {
 
 impl OcrText {
     /// Parses raw OCR output. Returns `None` if it has no legible character or is far too long to be a number.
+    /// A valid number is read without a size code that follows it.
     pub(super) fn parse(text: &str) -> Option<Self> {
         let symbols = parse_symbols(text);
+        if symbols.len() == NUMBER_SYMBOLS + SIZE_CODE_SYMBOLS {
+            let start = String::from_iter(symbols[..NUMBER_SYMBOLS].iter().map(Symbol::to_string));
+            let is_valid = |number: &Self| number.check_digit.is_some_and(|digit| digit.is_valid);
+            if let Some(number) = Self::parse(&start).filter(is_valid) {
+                return Some(number);
+            }
+        }
         if symbols.len() > SYMBOLS_MAX || !symbols.iter().any(|symbol| symbol.is_legible()) {
             return None;
         }

@@ -1,7 +1,9 @@
+use portcullis_domain::id::SampleNo;
 use portcullis_domain::reading::{SealReading, SealState};
 use proptest::prelude::*;
 
 use super::*;
+use crate::Trajectory;
 
 fn candidate(text: &str, confidence_permille: u32) -> OcrCandidate {
     OcrCandidate {
@@ -201,6 +203,79 @@ fn conflicting_reads_produce_a_finding() {
     );
     let unclear = [recognition(&[("CBHU6192031", 980)]), recognition(&[("CBHU??", 400)])];
     assert_eq!(interpret_reads(&unclear, "CBHU6192031").1, DetectionCapability::Clear);
+}
+
+/// Returns the reads that the findings of a pass quote in the message `id`.
+fn quoted_reads(pass: &[&[&str]], id: &str) -> Vec<String> {
+    let (announced, mut reads) = (EquipmentId::new("CBHU6192031").unwrap(), Vec::new());
+    let mut trajectory = Trajectory::default();
+    for (sample, texts) in (1..).zip(pass) {
+        reads.push(recognition(&Vec::from_iter(texts.iter().map(|text| (*text, 950)))));
+        let result = interpret(&reads, &announced, &Manifest::default());
+        trajectory.record(SampleNo(sample), result, DetectionCapability::Clear);
+    }
+    let findings = trajectory.findings().iter().map(|item| &item.finding);
+    let quoted = findings.filter_map(|item| item.facts.as_ref()?.find(id)?.get("read")?.as_text());
+    let mut quoted = Vec::from_iter(quoted.map(str::to_owned));
+    quoted.sort_unstable();
+    quoted
+}
+
+#[test]
+fn a_pass_keeps_each_mismatching_text_once() {
+    let (near, far) = ("CBHU6192638", "TTNU4873285");
+    for pass in [&[&[near][..], &[far], &[far]][..], &[&[far], &[near]], &[&[near, far]]] {
+        assert_eq!(quoted_reads(pass, "ocr-number-differs"), [near, far], "{pass:?}");
+    }
+}
+
+#[test]
+fn a_partial_read_does_not_hide_that_both_numbers_of_a_trailer_were_read() {
+    let pass = [&["TTNU48"][..], &["TTNU4873285"], &["CBHU6192031"]];
+    assert_eq!(quoted_reads(&pass, "ocr-reads-disagree"), ["TTNU4873285"]);
+}
+
+#[test]
+fn the_final_weight_tells_a_trailer_from_a_number_that_only_starts_alike() {
+    let weight = |texts: &[&str]| {
+        let reads = Vec::from_iter(texts.iter().map(|text| recognition(&[(text, 950)])));
+        interpret_reads(&reads, "CBHU6192031")
+    };
+    assert!(weight(&["TTNU4873285", "CBHU6192031"]).0 <= 0);
+    assert!(weight(&["TTNU4873285", "TTNU4873285", "CBHU6192031"]).0 <= 0);
+    let (weight, _, codes) = weight(&[&["CBHU619????"][..], &["CBHU6198750"; 6]].concat());
+    assert!(
+        weight > 0 && codes.contains(&FindingCode::OcrMismatch),
+        "{weight} {codes:?}"
+    );
+}
+
+#[test]
+fn a_size_code_after_a_valid_number_changes_nothing() {
+    for number in ["CBHU6192031", "TTNU4873285"] {
+        for marking in [" 22G1", "45R1"] {
+            assert_eq!(
+                interpret_text(&format!("{number}{marking}"), 950, "CBHU6192031"),
+                interpret_text(number, 950, "CBHU6192031"),
+            );
+        }
+    }
+}
+
+#[test]
+fn other_markings_on_the_door_are_no_mismatch() {
+    for text in [
+        "CBHU619208122G1",
+        "619203122G1",
+        "TTNU4873285 CBHU6192031",
+        "CBHU????03122G1",
+        "MAX GROSS 30480 KG",
+        "TARE 2200 KG",
+        "HH-AB 1234",
+    ] {
+        let (.., codes) = interpret_text(text, 980, "CBHU6192031");
+        assert!(!codes.contains(&FindingCode::OcrMismatch), "{text}");
+    }
 }
 
 #[test]

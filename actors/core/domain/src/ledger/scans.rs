@@ -51,7 +51,7 @@ use crate::log::event::Event;
 use crate::log::outcome::Answer;
 use crate::screening::fusion::{FusionCase, Verdict};
 use crate::screening::inspection::{Inspection, Stage};
-use crate::screening::other_number::shows_other_number;
+use crate::screening::other_number::other_numbers;
 use crate::screening::policy::Tier;
 use crate::screening::scans::{FIRST_SCAN_PASS, ScanResult, judge_scan, require_review_of_number};
 use crate::screening::visit::Closure;
@@ -322,12 +322,18 @@ impl Ledger {
         };
         let mut verdict = judge_scan(policy, &scan, &fusion_input, copy_of.is_some());
         // On a trailer, the other number may be that of the second container.
-        let has_conflict = || scan.containers == 1 && analysis.evidence.iter().any(shows_other_number);
-        if self.legacy_has_conflict().unwrap_or_else(has_conflict) {
+        let compares_number = self.legacy_compares_number().unwrap_or(scan.containers == 1);
+        let compared = analysis.evidence.iter().filter(|_| compares_number);
+        let others = Vec::from_iter(compared.flat_map(other_numbers));
+        if !others.is_empty() {
             require_review_of_number(&mut verdict);
         }
         let verdict = self.with_scan_gaps(verdict, &scan, &analysis.evidence);
-        let suspicion = self.scan_suspicion(case.map(Arc::as_ref), &scan, &analysis, &verdict);
+        let mut suspicion = self.scan_suspicion(case.map(Arc::as_ref), &scan, &analysis, &verdict);
+        // An officer who cleared an earlier mismatch has not seen this number.
+        if case.is_some_and(|case| others.iter().any(|number| !case.has_read_other_number(number))) {
+            suspicion = suspicion.max(Tier::Review);
+        }
         let suspicion = suspicion.min(Self::suspicion_limit(case.map(Arc::as_ref), &scan, &analysis, &verdict));
         let needs_no_officer = suspicion == Tier::Release && self.can_skip_review(policy, &scan, &analysis);
         let stage = case.map(|case| {

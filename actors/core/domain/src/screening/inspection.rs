@@ -15,7 +15,7 @@ use crate::screening::drift::ChartKey;
 use crate::screening::fusion::{FusionCase, FusionRule, Reason, Verdict, applicable_requirements};
 use crate::screening::image_review::ImageReview;
 use crate::screening::live_pass::streamed_portal_alarm;
-use crate::screening::other_number::shows_other_number;
+use crate::screening::other_number::other_numbers;
 use crate::screening::policy::{Policy, Tier};
 use crate::screening::report::RecordedReport;
 use crate::screening::rescan::GrantedRescan;
@@ -420,7 +420,7 @@ impl Inspection {
             .into_iter()
             .map(|index| &self.evidence[index as usize]);
         self.live_passes.is_recorded()
-            && counted.any(|item| item.pass < FIRST_SCAN_PASS && shows_other_number(&item.evidence))
+            && counted.any(|item| item.pass < FIRST_SCAN_PASS && other_numbers(&item.evidence).next().is_some())
     }
 
     /// Returns the verdict that `policy` would reach from only the evidence that `conclusion` used. Holds, selections

@@ -600,12 +600,18 @@ pub(crate) const MISREAD_CHARS_MAX: usize = 2;
 
 /// Returns the Levenshtein distance between two container numbers.
 pub(crate) fn edit_distance(left: &EquipmentId, right: &EquipmentId) -> usize {
-    let right = right.as_str().as_bytes();
+    text_distance(left.as_str(), right.as_str())
+}
+
+/// Like [`edit_distance`], for a camera's read, in which `?` stands for any one character.
+pub(crate) fn text_distance(left: &str, right: &str) -> usize {
+    let right = right.as_bytes();
     let mut row: Vec<usize> = (0..=right.len()).collect();
-    for (count, left_byte) in left.as_str().bytes().enumerate() {
+    for (count, left_byte) in left.bytes().enumerate() {
         let mut diagonal = std::mem::replace(&mut row[0], count + 1);
         for (column, right_byte) in right.iter().enumerate() {
-            let cost = (diagonal + usize::from(left_byte != *right_byte)).min(row[column].min(row[column + 1]) + 1);
+            let is_wrong = left_byte != *right_byte && left_byte != b'?';
+            let cost = (diagonal + usize::from(is_wrong)).min(row[column].min(row[column + 1]) + 1);
             diagonal = std::mem::replace(&mut row[column + 1], cost);
         }
     }

@@ -103,7 +103,10 @@ fn different_number_is_mismatch_unless_it_may_belong_to_neighbour() {
     };
     assert_eq!(codes(&["CSQU3054383", "msku 123456-5"], 2), []);
     assert_eq!(codes(&["CSQU3054383", "NOREAD"], 2), [FindingCode::OcrUnreadable]);
-    assert_eq!(codes(&["CSQU3054383"], 1), [FindingCode::OcrMismatch]);
+    assert_eq!(codes(&["CSQU3054383", "22G1"], 2), [FindingCode::OcrUnreadable]);
+    for numbers in [&["CSQU3054383"][..], &["CSQU3054383", "22G1"], &["CSQU 305438 3 22G1"]] {
+        assert_eq!(codes(numbers, 1), [FindingCode::OcrMismatch], "{numbers:?}");
+    }
 }
 
 #[test]

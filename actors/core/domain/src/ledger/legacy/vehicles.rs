@@ -62,6 +62,11 @@ impl Ledger {
         self.before(Rule::PassesFollowVehicles).map(|()| false)
     }
 
+    /// Only a policy's rule stopped a container for a camera's read of another number.
+    pub(in crate::ledger) fn legacy_compares_number(&self) -> Option<bool> {
+        self.before(Rule::PassesFollowVehicles).map(|()| false)
+    }
+
     /// A candidate inherited nothing but the need for a review.
     pub(in crate::ledger) fn legacy_severity<T: Default>(&self) -> Option<T> {
         self.before(Rule::PassesFollowVehicles).map(|()| T::default())

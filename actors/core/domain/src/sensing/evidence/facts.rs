@@ -81,7 +81,7 @@ impl Finding {
     }
 
     /// Returns whether the facts contain the message `id`, or `None` if the finding has only text.
-    fn states(&self, id: &str) -> Option<bool> {
+    pub(crate) fn states(&self, id: &str) -> Option<bool> {
         self.facts.as_ref().map(|facts| facts.find(id).is_some())
     }
 }

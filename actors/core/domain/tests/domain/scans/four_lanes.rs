@@ -5,6 +5,7 @@
 mod checks;
 mod inbox;
 mod joining;
+mod other_number;
 mod outages;
 mod routine_operations;
 mod scheduling;
@@ -17,6 +18,7 @@ mod waivers;
 use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
 
+use portcullis_domain::detail;
 use portcullis_domain::event::Event;
 use portcullis_domain::evidence::Modality::{Ocr, Radiation, Radiography, Weighbridge};
 use portcullis_domain::evidence::{SampleFinding, ThreatFamily, Weights};
@@ -39,6 +41,7 @@ const TERMINAL: &str = "east";
 const LANES: [LaneId; 4] = [LaneId(11), LaneId(12), LaneId(13), LaneId(14)];
 const LANE: LaneId = LANES[0];
 const SENSORS: [Modality; 3] = [Radiation, Radiography, Weighbridge];
+const PAINTED_NUMBER: &str = "MSKU1234565";
 const MINUTE_MS: u64 = 60_000;
 /// A record without a container number is joined (matched) to a container only after a time window has passed. This
 /// wait is slightly longer than the default window.
@@ -74,6 +77,8 @@ struct Load {
     clues: Option<portcullis_domain::scan::VehicleClues>,
     /// The sensor that records nothing.
     failed_sensor: Option<Modality>,
+    /// What the X-ray scanner's camera reads in turn, where the number should be [`PAINTED_NUMBER`].
+    camera_reads: &'static [&'static str],
 }
 
 struct Site {
@@ -235,6 +240,23 @@ impl Site {
             })),
             ..build::evidence(sensor, self.ledger.now(), weights)
         };
+        for &read in load.camera_reads.iter().filter(|_| sensor == Radiography) {
+            let announced = PAINTED_NUMBER;
+            let (code, detail) = match read == announced {
+                true => (
+                    FindingCode::OcrUncertain,
+                    detail!("ocr-reads-disagree", read, announced),
+                ),
+                false => (
+                    FindingCode::OcrMismatch,
+                    detail!("ocr-number-differs", read, announced, difference = ""),
+                ),
+            };
+            evidence.findings.push(SampleFinding {
+                sample: SampleNo(1),
+                finding: Finding::typed(code, "ocr", detail),
+            });
+        }
         if sensor == Radiography && load.is_image_defective {
             let field = if self.transport.is_live(sensor) {
                 "image_strip"

@@ -15,6 +15,7 @@ const SUSPICIOUS_LOAD: Load = Load {
     is_overweight: false,
     is_image_defective: false,
     failed_sensor: None,
+    camera_reads: &[],
 };
 
 impl Site {

@@ -11,6 +11,7 @@ const PORTAL_DOWN: Load = Load {
     is_overweight: false,
     is_image_defective: false,
     failed_sensor: Some(Radiation),
+    camera_reads: &[],
 };
 
 /// Scans a container without a portal record and waits until it is referred to an officer. Returns the time of the

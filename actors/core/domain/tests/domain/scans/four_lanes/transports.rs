@@ -246,28 +246,6 @@ fn a_live_devices_own_alarm_outlasts_a_clear_image() {
 }
 
 #[test]
-fn a_called_up_pass_with_another_containers_number_needs_an_officer_under_every_policy() {
-    for (read, may_leave) in [("MSKU1284565", true), ("TCLU7654321", false)] {
-        let mut site = Site::new(Transport::Live);
-        site.change_policy(|policy| policy.findings.retain(|rule| rule.code != FindingCode::OcrMismatch));
-        site.declare_default_cargo(CONTAINER);
-        let no = site.case(CONTAINER).no;
-        site.start_pass(no, LANE).unwrap();
-        let mut evidence = site.sensor_evidence(LANE, Weights::ZERO);
-        let detail = portcullis_domain::detail!("ocr-number-differs", read, announced = "MSKU1234565", difference = "");
-        evidence[0].findings.push(SampleFinding {
-            sample: SampleNo(1),
-            finding: Finding::typed(FindingCode::OcrMismatch, "ocr", detail),
-        });
-        site.finish_pass(no, LANE, evidence).unwrap();
-        site.run_actors();
-        site.review_image(Clear);
-        assert_eq!(site.may_leave(CONTAINER), may_leave, "{read}");
-        site.assert_consistent();
-    }
-}
-
-#[test]
 fn only_the_running_pass_is_accepted() {
     let site = &mut x_ray_site();
     send(site, true, OTHER_CONTAINER, 1, CLEAN);
