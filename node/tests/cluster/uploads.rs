@@ -29,6 +29,8 @@ async fn fetch(port: &TestSeaport, user: &str, page: &str, arguments: &[&str], c
             &port.path("authorities.pem"),
         ])
         .args(["--cert", &port.path(&format!("person-{user}.pem"))])
+        // Over HTTP/2, curl 7.88 can lose a refusal that arrives before it has sent the whole request.
+        .args((code >= 400).then_some("--http1.1"))
         .args(arguments)
         .arg(format!("https://{page}"))
         .output()
@@ -104,14 +106,7 @@ async fn a_clerk_uploads_a_list_a_scan_and_gate_outs_and_cannot_release_the_scan
         403,
     )
     .await;
-    send(
-        &port,
-        "kim",
-        "/list",
-        &["--http1.1", "-dx", "-HContent-Length: 99000000"],
-        413,
-    )
-    .await;
+    send(&port, "kim", "/list", &["-dx", "-HContent-Length: 99000000"], 413).await;
     send_list(&port, "Green coffee", "101N").await;
 
     let image = format!("-Ffile=@{ROOT}/docs/samples/honest.png;filename={CONTAINER}.png");
