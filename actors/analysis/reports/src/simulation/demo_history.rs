@@ -1,6 +1,5 @@
 //! Generates a simulated history for the demo, as a decision log that real nodes can append to.
 
-use portcullis_domain::alarm::{AlarmKey, ReviewAlarm};
 use portcullis_domain::command::{ClusterCommand, ExternalBody};
 use portcullis_domain::id::{ClusterId, Digest, EntryNo, LaneId, Timestamp};
 use portcullis_domain::image_review::ImageReviewPolicy;
@@ -103,12 +102,12 @@ pub fn write_demo_history_with(
     teardown
         .into_iter()
         .try_for_each(|body| port.send_external(PRINCIPAL, body))?;
-    // The initial policy has no image review, so adopting it raises an alarm.
-    let (alarm, reason) = (
-        AlarmKey::ImageReview(ReviewAlarm::Lowered),
-        "the demo sets its own policy".to_owned(),
-    );
-    port.send_external("supervisor", ExternalBody::AcknowledgeAlarm { alarm, reason })?;
+    // Open alarms would block drills. Adopting a policy without image review raises one, and a lane's sensor may have.
+    let alarms = Vec::from_iter(port.driver.ledger.alarms().iter().map(|(key, _)| key.clone()));
+    for alarm in alarms {
+        let reason = "the demo has its own lanes and policy".to_owned();
+        port.send_external("supervisor", ExternalBody::AcknowledgeAlarm { alarm, reason })?;
+    }
     Ok(port.driver.ledger)
 }
 
@@ -182,8 +181,13 @@ fn delete_readings(port: &mut SimulatedPort<'_>) -> Result<(), SimulationError> 
 mod tests {
     use std::collections::BTreeSet;
 
+    use portcullis_domain::casework::ImageMark;
     use portcullis_domain::event::Leaf;
+    use portcullis_domain::evidence::{Evidence, ThreatFamily};
+    use portcullis_domain::examination::Find;
     use portcullis_domain::id::InspectionNo;
+    use portcullis_domain::inspection::Inspection;
+    use portcullis_domain::manifest::{GoodsItem, Manifest};
     use portcullis_domain::replica_placement::{ReadingEvent, decode_reading_event};
 
     use super::*;
@@ -225,5 +229,65 @@ mod tests {
         );
         assert_eq!(ledger.inspections_from(InspectionNo(0)).count(), 0);
         assert!(ledger.lane(LaneId(HISTORY_LANE_OFFSET + 1)).is_none() && ledger.alarms().iter().next().is_none());
+    }
+
+    /// Scans with an image lack their lane's NQR, which then raises an alarm.
+    struct PlainCargo;
+
+    impl Cargo for PlainCargo {
+        fn manifest(&self, _: u64) -> Manifest {
+            let goods = vec![GoodsItem {
+                sequence: 1,
+                commodity_code: "090111".into(),
+                description: "Coffee".into(),
+                gross_mass_g: Some(12_000_000),
+                ..GoodsItem::default()
+            }];
+            Manifest {
+                goods,
+                ..Manifest::default()
+            }
+        }
+
+        fn find(&self, _: u64) -> Find {
+            Find {
+                family: ThreatFamily::Narcotics,
+                goods: "cocaine".to_owned(),
+                quantity: None,
+                value: None,
+                hiding_place: String::new(),
+                subcategory: None,
+            }
+        }
+
+        fn scanner_key(&self) -> [u8; 32] {
+            SecretKey([1; 32]).public()
+        }
+
+        fn scan(&self, _: u64, _: bool, _: &Inspection, _: &mut Evidence) -> Option<ImageMark> {
+            None
+        }
+    }
+
+    #[test]
+    fn history_leaves_no_alarm_of_a_sensor_open() {
+        let has_sensor_alarm = |key: u8| {
+            let history = DemoHistory {
+                seed: 7,
+                period: Period::last_days(36, Timestamp(20_458 * DAY_MS)),
+                key: SecretKey([key; 32]),
+                key_record: Digest::of(b"key"),
+            };
+            let mut acknowledged = 0;
+            let ledger = write_demo_history_with(history, ClusterId([2; 16]), Some(&PlainCargo), &mut |leaf| {
+                let leaf: Leaf = portcullis_domain::codec::from_bytes(&leaf)?;
+                acknowledged += usize::from(leaf.event.kind() == "alarm_acknowledged");
+                Ok(())
+            });
+            assert_eq!(ledger.unwrap().alarms().iter().count(), 0);
+            // One is the policy's.
+            acknowledged > 1
+        };
+        assert!((1..=8).any(has_sensor_alarm), "no history raised such an alarm");
     }
 }
