@@ -151,6 +151,7 @@ impl Ledger {
         }
         self.add_up_bill_masses(no);
         self.track_appearance(position, no);
+        self.recheck_misread_passes(no);
         if let Some((terminal, equipment)) = hold_to_deliver {
             self.expect_delivery(position, &terminal, equipment);
         }

@@ -21,6 +21,7 @@ use crate::freight::equipment::EquipmentId;
 use crate::ledger::Ledger;
 use crate::log::event::Event;
 use crate::screening::inspection::{Inspection, Stage};
+use crate::screening::join::QUEUE_WAIT_MS;
 use crate::screening::policy::Tier;
 use crate::screening::scans::{MAX_SCAN_LEAD_MS, RecordedScan};
 use crate::screening::visit::{Cause, Closure};
@@ -165,20 +166,7 @@ impl Ledger {
                     }
                 }
             }
-            Some(CandidateCheck::Announced(no)) => {
-                for (key, unassigned) in &self.scans.traffic.unassigned.clone() {
-                    // Skip a scan that is no longer unidentified: a document may have confirmed the container number
-                    // that looked misread.
-                    if let Some(distance) = self
-                        .cases
-                        .get(no)
-                        .and_then(|case| self.candidate_distance(unassigned, case))
-                        && self.cases.get(key.0).is_some_and(|source| source.is_unidentified())
-                    {
-                        self.block_candidate(*key, no, distance);
-                    }
-                }
-            }
+            Some(CandidateCheck::Announced(no)) => self.block_if_candidate(no, |_, _| true),
             Some(CandidateCheck::Detached(no, id)) => {
                 for (key, unassigned) in self.unassigned_scans_of(no) {
                     // Check that the same revision or image is now attached elsewhere. If the record was rewritten with
@@ -203,6 +191,31 @@ impl Ledger {
                 }
             }
             None => {}
+        }
+    }
+
+    /// Blocks a container that a change to its case, such as a waiver, lets leave without its misread pass.
+    pub(in crate::ledger) fn recheck_misread_passes(&mut self, no: InspectionNo) {
+        let case = self.cases.get(no);
+        if case.is_some_and(|case| case.conclusion.is_none() && self.may_skip_scan(case)) {
+            // A suspicious scan has blocked its candidates at every stage.
+            self.block_if_candidate(no, |ledger, unassigned| {
+                !unassigned.is_suspicious && ledger.awaits_comparison(&unassigned.scan.named)
+            });
+        }
+    }
+
+    fn block_if_candidate(&mut self, no: InspectionNo, is_relevant: fn(&Self, &UnassignedScan) -> bool) {
+        for (key, unassigned) in &self.scans.traffic.unassigned.clone() {
+            // Skip a scan that is no longer unidentified: a document may have confirmed the container number that
+            // looked misread.
+            if is_relevant(self, unassigned)
+                && let Some(case) = self.cases.get(no)
+                && let Some(distance) = self.candidate_distance(unassigned, case)
+                && self.cases.get(key.0).is_some_and(|source| source.is_unidentified())
+            {
+                self.block_candidate(*key, no, distance);
+            }
         }
     }
 
@@ -262,9 +275,19 @@ impl Ledger {
 
     /// Whether an unidentified scan's number is nearly right. Excess mass or a load in an empty shows only once such a
     /// scan is compared with the real container's documents.
-    fn awaits_comparison(&self, number: &EquipmentId) -> bool {
+    pub(super) fn awaits_comparison(&self, number: &EquipmentId) -> bool {
         self.legacy_awaits_comparison()
             .unwrap_or_else(|| is_container_number(number))
+    }
+
+    /// Whether a container may be released without a further scan.
+    fn may_skip_scan(&self, case: &Inspection) -> bool {
+        let may_go_unselected = || self.policy().is_some_and(|(_, policy)| policy.selection.is_some());
+        match case.stage {
+            Stage::Announced => may_go_unselected(),
+            Stage::Profiled => may_go_unselected() && self.awaits_selection(case),
+            stage => matches!(stage, Stage::Released | Stage::UnderReview | Stage::Held),
+        }
     }
 
     /// Returns [`Scan::edit_distance_to`] for the container, or `None` if it is not a candidate.
@@ -273,9 +296,13 @@ impl Ledger {
         let distance = scan.edit_distance_to(&case.equipment);
         let may_be_in_port =
             || case.was_physically_present() || case.ready_at.millis_since(scan.captured_at) <= MAX_SCAN_LEAD_MS;
-        // A container that waits for a scan stays anyway, and one that another device saw gets the record by a join.
+        // A container that another device saw gets the record by a join, and a concluded one has been compared.
+        let is_covered_by = |own: &RecordedScan| {
+            let is_same_pass = own.scan.captured_at.0.abs_diff(scan.captured_at.0) <= QUEUE_WAIT_MS;
+            !own.scan.is_notice() && !own.detached && (is_same_pass || case.conclusion.is_some())
+        };
         let may_leave_uncompared =
-            || self.awaits_comparison(&scan.named) && case.stage == Stage::Released && case.scans.is_empty();
+            || self.awaits_comparison(&scan.named) && self.may_skip_scan(case) && !case.scans.iter().any(is_covered_by);
         let is_similar = match unassigned.is_suspicious {
             true => distance <= MISREAD_CHARS_MAX,
             false => (distance == 0 && scan.is_damaged()) || (distance <= 1 && may_leave_uncompared()),

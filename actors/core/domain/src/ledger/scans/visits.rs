@@ -18,7 +18,7 @@ use crate::log::outcome::Answer;
 use crate::screening::fusion::MAX_DEVICE_CLOCK_SKEW_MS;
 use crate::screening::inspection::Inspection;
 use crate::screening::policy::Tier;
-use crate::screening::scans::RecordedScan;
+use crate::screening::scans::{MAX_SCAN_LEAD_MS, RecordedScan};
 use crate::screening::visit::Closure;
 use crate::sensing::scan::{MISREAD_CHARS_MAX, is_container_number, placeholder_number};
 
@@ -29,7 +29,7 @@ const DEPARTURE_GRACE_MS: u64 = 3600 * 1000;
 pub(in crate::ledger) const DOCUMENT_TIMEOUT_MS: u64 = 7 * 24 * 3600 * 1000;
 /// The minimum lifetime of a visit without a valid container number, during which its record can still be matched to a
 /// container by its lane, revised by its scanner, or assigned by an officer. Applies only if the record needs no
-/// review.
+/// review. A misread number is kept for longer.
 const UNIDENTIFIED_TIMEOUT_MS: u64 = 3600 * 1000;
 const CANDIDATES_MAX: usize = 10;
 
@@ -314,7 +314,12 @@ impl Ledger {
         }
         let is_older_than = |limit_ms| now.millis_since(case.announced_at) > limit_ms;
         let is_clean_record = || !case.scans.is_empty() && case.is_unidentified();
-        (is_older_than(DOCUMENT_TIMEOUT_MS) || (is_older_than(UNIDENTIFIED_TIMEOUT_MS) && is_clean_record()))
+        // A misread pass must still stop its container if the documents are late.
+        let unidentified_ms = match self.awaits_comparison(&case.equipment) {
+            true => MAX_SCAN_LEAD_MS,
+            false => UNIDENTIFIED_TIMEOUT_MS,
+        };
+        (is_older_than(DOCUMENT_TIMEOUT_MS) || (is_older_than(unidentified_ms) && is_clean_record()))
             && self.may_lapse(case)
             && !self.has_record_in_inbox(case.no)
     }

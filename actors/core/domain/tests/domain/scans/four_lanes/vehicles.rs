@@ -1,7 +1,9 @@
 //! A record counts for the vehicle that passed, whatever number or instant it carries.
 
 use portcullis_domain::scan::{TimeSpan, VehicleClues};
+use portcullis_domain::targeting::Action;
 
+use super::waivers::{lift_police_hold, place_police_hold, waive};
 use super::*;
 
 const UNANNOUNCED: &str = "CSQU3054383";
@@ -39,14 +41,20 @@ fn lasting(seconds: u32, mut load: Load) -> Load {
     load
 }
 
-/// A lane with a camera, on which only the X-ray is required. Both containers are declared with 12 t of goods.
-fn site(is_released_on_documents: bool) -> Site {
+/// A lane with a camera, on which only the X-ray is required.
+fn empty_site(is_released_on_documents: bool) -> Site {
     let mut site = Site::without_image_review();
     site.install(LANE, Ocr);
     site.change_policy(|policy| {
         policy.required.retain(|item| item.modality == Radiography);
         policy.selection = is_released_on_documents.then(|| SelectionPolicy::with_budget(0));
     });
+    site
+}
+
+/// Like [`empty_site`], but both containers are declared with 12 t of goods.
+fn site(is_released_on_documents: bool) -> Site {
+    let mut site = empty_site(is_released_on_documents);
     site.declare_default_cargo(CONTAINER);
     site.declare_default_cargo(OTHER_CONTAINER);
     site
@@ -475,13 +483,109 @@ fn released_container_waits_until_its_misread_pass_is_compared_with_its_document
                 (Weighbridge, &[], 0, ticket(15, is_overweight)),
                 (Radiography, &[MISREAD], 3, clean()),
             ],
-            |site| {
-                assert!(!site.may_leave(CONTAINER));
-                site.reassign_first_scan(MISREAD, CONTAINER);
-                site.advance(JOIN_WAIT_MS);
-                assert_eq!(site.may_leave(CONTAINER), !is_overweight);
-            },
+            |site| assert_waits_for_misread_pass(site, is_overweight),
         );
+    }
+}
+
+/// Drives an overweight or compliant truck through the lane, with its number read as [`MISREAD`].
+fn drive_misread(site: &mut Site, is_overweight: bool) {
+    let now = site.now;
+    site.write_record(Weighbridge, &[], now, ticket(15, is_overweight));
+    site.write_record(Radiography, &[MISREAD], now, clean());
+    (0..4).for_each(|_| site.advance(JOIN_WAIT_MS));
+}
+
+/// Checks that [`CONTAINER`] stays until its misread pass is assigned, and afterwards only if it is overweight.
+fn assert_waits_for_misread_pass(site: &mut Site, is_overweight: bool) {
+    assert!(!site.may_leave(CONTAINER));
+    site.reassign_first_scan(MISREAD, CONTAINER);
+    site.advance(JOIN_WAIT_MS);
+    assert_eq!(site.may_leave(CONTAINER), !is_overweight);
+    site.assert_consistent();
+}
+
+#[test]
+fn container_that_is_announced_after_its_misread_pass_is_not_released_before_the_comparison() {
+    for is_overweight in [false, true] {
+        let mut site = empty_site(true);
+        drive_misread(&mut site, is_overweight);
+        site.declare_default_cargo(CONTAINER);
+        site.declare_default_cargo(OTHER_CONTAINER);
+        assert!(site.may_leave(OTHER_CONTAINER));
+        assert_eq!(site.clearances(CONTAINER), [false]);
+        assert_waits_for_misread_pass(&mut site, is_overweight);
+    }
+}
+
+#[test]
+fn container_that_was_on_hold_during_its_misread_pass_still_waits_for_the_comparison() {
+    for is_overweight in [false, true] {
+        let mut site = site(true);
+        place_police_hold(&mut site, CONTAINER);
+        drive_misread(&mut site, is_overweight);
+        lift_police_hold(&mut site, CONTAINER);
+        assert_waits_for_misread_pass(&mut site, is_overweight);
+    }
+}
+
+#[test]
+fn container_whose_scan_is_waived_after_its_misread_pass_waits_for_the_comparison() {
+    for (is_overweight, is_selected) in [(false, false), (true, false), (false, true), (true, true)] {
+        let mut site = site(is_selected);
+        if is_selected {
+            site.refer(CONTAINER, Channel::Scan).unwrap();
+        }
+        drive_misread(&mut site, is_overweight);
+        assert_eq!(release_blockers(&site, CONTAINER), [Blocker::Scan]);
+        let inspection = site.case(CONTAINER).no;
+        if is_selected {
+            site.approve_by_two_officers(&Action::Waive { inspection }).unwrap();
+        } else {
+            waive(&mut site, &[]);
+        }
+        assert!(site.may_leave(OTHER_CONTAINER));
+        assert_waits_for_misread_pass(&mut site, is_overweight);
+    }
+}
+
+#[test]
+fn record_of_an_earlier_pass_does_not_stand_in_for_a_misread_one() {
+    let mut site = site(true);
+    let now = site.now;
+    site.write_record(Radiation, &[CONTAINER], now, clean());
+    site.advance(120 * MINUTE_MS);
+    assert!(site.may_leave(CONTAINER));
+    drive_misread(&mut site, true);
+    assert_waits_for_misread_pass(&mut site, true);
+}
+
+#[test]
+fn misread_weighing_waits_for_documents_that_are_hours_late() {
+    let mut site = empty_site(true);
+    let now = site.now;
+    site.write_record(Weighbridge, &[MISREAD], now, ticket(15, true));
+    (0..3).for_each(|_| site.advance(60 * MINUTE_MS));
+    assert!(!site.ledger.has_lapsed(&site.case(MISREAD), site.now));
+    site.declare_default_cargo(CONTAINER);
+    assert_waits_for_misread_pass(&mut site, true);
+}
+
+#[test]
+fn misread_pass_does_not_stop_a_container_under_a_policy_that_scans_all() {
+    for &transport in ALL_TRANSPORTS {
+        let mut site = Site::new(transport);
+        site.change_policy(|policy| policy.image_review = None);
+        site.add_rule("CO", Channel::Scan).unwrap();
+        site.install(LANES[1], Ocr);
+        let now = site.now;
+        site.write_record_on(LANES[1], Ocr, &[MISREAD], now, clean());
+        site.advance(30 * MINUTE_MS);
+        site.declare_default_cargo(CONTAINER);
+        site.drive(CONTAINER);
+        assert_eq!(release_blockers(&site, CONTAINER), [], "{transport:?}");
+        assert!(site.case(MISREAD).is_unidentified());
+        site.assert_consistent();
     }
 }
 

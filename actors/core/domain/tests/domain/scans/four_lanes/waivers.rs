@@ -61,7 +61,7 @@ fn propose(site: &mut Site, containers: &[&str]) -> EntryNo {
     site.ledger.scan_waivers().last().unwrap().0
 }
 
-fn waive(site: &mut Site, containers: &[&str]) -> EntryNo {
+pub(super) fn waive(site: &mut Site, containers: &[&str]) -> EntryNo {
     let waiver = propose(site, containers);
     sign(site, "ben", Confirm(waiver)).unwrap();
     waiver
@@ -78,13 +78,13 @@ fn police_hold(container: &str) -> StopKey {
     }
 }
 
-fn place_police_hold(site: &mut Site, container: &str) {
+pub(super) fn place_police_hold(site: &mut Site, container: &str) {
     let key = police_hold(container);
     site.external("pia", ExternalBody::Visit(VisitCommand::PlaceStop { key, note: NOTE }))
         .unwrap();
 }
 
-fn lift_police_hold(site: &mut Site, container: &str) {
+pub(super) fn lift_police_hold(site: &mut Site, container: &str) {
     for officer in ["pia", "eva"] {
         let (key, reason) = (police_hold(container), "checked".to_owned());
         site.external(officer, ExternalBody::Visit(VisitCommand::LiftStop { key, reason }))
