@@ -63,9 +63,10 @@ fn a_few_seeds_have_no_violation() {
 #[ignore = "slow: new-seeds"]
 fn rare_combinations_have_no_violation() {
     assert_no_violation([
-        1108, 20128, 20197, 20307, 20553, 20656, 20765, 20982, 21251, 21503, 21516, 21628, 21703, 21980, 22168, 23312,
-        23579, 25793, 25886, 26406, 27777, 28507, 28988, 29855, 29998, 30334, 32031, 32476, 32921, 33024, 38955, 50648,
-        60053, 71299, 121189, 130654, 131032, 131287, 141069, 141142, 150688, 160435, 160482, 170609,
+        702, 1108, 20128, 20197, 20307, 20553, 20656, 20765, 20982, 21251, 21503, 21516, 21628, 21703, 21980, 22168,
+        23312, 23579, 25793, 25886, 26406, 27777, 28507, 28988, 29855, 29998, 30334, 32031, 32476, 32921, 33024, 38955,
+        50648, 60053, 71299, 121189, 130654, 131032, 131287, 141069, 141142, 150688, 160435, 160482, 170609, 181669,
+        182062, 187397,
     ]);
 }
 
@@ -173,6 +174,39 @@ fn a_ticket_with_a_wrong_time_reaches_its_truck_behind_one_with_conflicting_numb
             Mishap::Device(Source::Scale, DeviceFault::ClockOffSeconds(-45)),
         );
         assert!(campaign.judge(&story).violations.is_empty(), "{story}");
+    }
+}
+
+#[test]
+fn a_reversing_trucks_ticket_does_not_excuse_a_follower_whose_ticket_has_a_wrong_time() {
+    let mut campaign = Campaign::new(Version::NEWEST).unwrap();
+    for arrives_s in [565, 570] {
+        let suspect = Truck {
+            cargo: Cargo::ExcessMass,
+            ..Truck::compliant(SUSPECT, 640)
+        };
+        let mut story = Story::new(vec![Truck::compliant(2, arrives_s), suspect]);
+        story.add(2, Mishap::Truck(TruckFault::Reverses));
+        story.add(SUSPECT, Mishap::Field(Source::Scale, Field::Time, FieldFault::Wrong));
+        assert!(campaign.judge(&story).violations.is_empty(), "{story}");
+    }
+}
+
+#[test]
+fn an_image_that_arrives_late_and_without_its_record_reaches_its_container() {
+    let mut campaign = Campaign::new(Version::NEWEST).unwrap();
+    for cargo in [Cargo::HiddenObject, Cargo::LoadInEmpty] {
+        for delay in [FileFault::Reordered, FileFault::Late] {
+            let suspect = Truck {
+                cargo,
+                ..Truck::compliant(SUSPECT, 640)
+            };
+            let mut story = Story::new(vec![suspect, Truck::compliant(5, 755)]);
+            story.features.insert(Feature::Selective);
+            story.add(SUSPECT, Mishap::File(Source::Image, delay));
+            story.add(SUSPECT, Mishap::File(Source::Image, FileFault::Archived));
+            assert!(campaign.judge(&story).violations.is_empty(), "{story}");
+        }
     }
 }
 

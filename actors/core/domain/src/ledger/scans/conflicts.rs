@@ -91,7 +91,11 @@ impl Ledger {
                     has_any_notice && case.scan(notice_id(item)).is_some()
                 });
                 if !conflicting.contains_key(&no) {
-                    if has_notice(sighting) && !self.has_record_in_inbox(no) {
+                    // The conflict has kept the vehicle's other records from being joined, and they may object.
+                    if has_notice(sighting)
+                        && !self.has_record_in_inbox(no)
+                        && !self.has_pending_join(lane, sighting.at, no)
+                    {
                         self.queue_withdrawal(no, notice_id(sighting));
                     }
                 } else if !stopped.contains(&no) && !vehicle.0.iter().any(has_notice) {

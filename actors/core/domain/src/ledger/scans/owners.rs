@@ -10,7 +10,8 @@ use crate::base::id::{DeviceId, Digest, InspectionNo, Timestamp};
 use crate::freight::equipment::EquipmentId;
 use crate::ledger::Ledger;
 use crate::screening::join::{
-    HEADWAY_MIN_MS, Interval, QUEUE_LENGTH_MAX, QUEUE_WAIT_MS, Vehicle, displaced_owners, owner_without_repeats,
+    HEADWAY_MIN_MS, Interval, QUEUE_LENGTH_MAX, QUEUE_WAIT_MS, Sighting, Vehicle, displaced_owners,
+    owner_without_repeats,
 };
 use crate::sensing::scan::{MISREAD_CHARS_MAX, edit_distance};
 
@@ -127,8 +128,53 @@ impl Ledger {
         add_vehicles(&mut owners, swapped);
         if joined.is_empty() {
             add_vehicles(&mut owners, self.mistimed_owners(traffic, view, key, record));
+            add_vehicles(&mut owners, self.owners_of_late_image(traffic, view, (key, record)));
         }
         owners
+    }
+
+    /// An image that comes after its record is dated by its arrival. So if an image fits no vehicle, returns the earlier
+    /// ones whose records lack theirs.
+    pub(super) fn owners_of_late_image<'v, 'a>(
+        &self,
+        traffic: &LaneTraffic,
+        view: &'v LaneView<'a>,
+        (key, record): (RecordKey, &UnnumberedRecord),
+    ) -> Vec<&'v Vehicle<'a>> {
+        if !record.has_image {
+            return Vec::new();
+        }
+        let lacks_image = |item: &Sighting<'_>| {
+            item.scanner() == Some(&record.scanner)
+                && (1..=QUEUE_WAIT_MS).contains(&key.0.millis_since(item.at))
+                && self.may_have_lost_files(item, item.at)
+        };
+        let owners = Vec::from_iter(view.vehicles.iter().filter(|vehicle| {
+            vehicle.0.iter().any(lacks_image)
+                && !self.has_unambiguous_record(traffic, view, vehicle, self.match_window_ms(record))
+        }));
+        match owners.is_empty() || self.is_orphan(traffic, key) {
+            true => owners,
+            false => Vec::new(),
+        }
+    }
+
+    /// Whether one of the view's records can belong to no other vehicle than this one.
+    pub(super) fn has_unambiguous_record(
+        &self,
+        traffic: &LaneTraffic,
+        view: &LaneView<'_>,
+        vehicle: &Vehicle<'_>,
+        window_ms: u64,
+    ) -> bool {
+        // A plate doubles the window.
+        let is_near = |key: &&RecordKey| vehicle.is_near(traffic.observation(**key).during, 2 * window_ms);
+        let nearby = view.records.iter().filter(is_near);
+        nearby
+            .filter_map(|key| self.attribute_to_vehicle(traffic, *key))
+            .filter(|attribution| !attribution.is_contested)
+            .flat_map(|attribution| attribution.visits)
+            .any(|(no, _)| vehicle.0.iter().any(|item| item.visit == no))
     }
 
     /// Returns the vehicles that lack the record, and that something other than their stated time links to it: a number

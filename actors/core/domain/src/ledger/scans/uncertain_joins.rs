@@ -120,6 +120,8 @@ impl Ledger {
                     || has_lost_image(vehicle)
                     || view.lacks_record(traffic, vehicle, Some(&record.scanner), window_ms)
             });
+            let earlier = self.owners_of_late_image(traffic, view, (key, record)).into_iter();
+            add_vehicles(&mut owners, earlier.filter(|item| !self.has_conflict(traffic, item)));
             return owners.into_iter().map(attribute).filter(is_single_empty).collect();
         }
         // Conflicting numbers are not those of a trailer, so their masses do not add up.
@@ -215,14 +217,19 @@ impl Ledger {
         let mut overloaded = Vec::from_iter(overloaded.into_iter().map(|vehicle| owners[vehicle]));
         if owners.iter().all(is_too_heavy_for) {
             // The weighings that seem to explain the owners may have wrong times too, or all be of one vehicle.
-            let is_doubtful = |vehicle: &&Vehicle<'_>| match overloaded.is_empty() {
-                true => vehicle.is_near(own.during, self.match_window_ms(record)),
-                false => {
-                    owners
-                        .iter()
-                        .all(|owner| !owner.is_near(own.during, self.match_window_ms(record)))
-                        && !self.has_certain_record(view, vehicle, record)
+            let window_ms = self.match_window_ms(record);
+            let is_mistimed = owners.iter().all(|owner| !owner.is_near(own.during, window_ms));
+            // If only its delivery links the weighing to a vehicle, one that may be a neighbour's does not outweigh it.
+            let lacks_own_weighing = |vehicle: &Vehicle<'_>| {
+                !vehicle.is_near(own.during, QUEUE_WAIT_MS)
+                    && !self.has_unambiguous_record(traffic, view, vehicle, window_ms)
+            };
+            let is_doubtful = |vehicle: &&Vehicle<'_>| match is_mistimed {
+                true => {
+                    !self.has_certain_record(view, vehicle, record)
+                        && (!overloaded.is_empty() || lacks_own_weighing(vehicle))
                 }
+                false => overloaded.is_empty() && vehicle.is_near(own.during, window_ms),
             };
             let doubtful = Vec::from_iter(owners.iter().copied().filter(is_doubtful));
             add_vehicles(&mut overloaded, doubtful);

@@ -10,7 +10,7 @@ use crate::base::id::{DeviceId, Digest, InspectionNo, Timestamp};
 use crate::freight::equipment::EquipmentId;
 use crate::ledger::Ledger;
 use crate::screening::join::{
-    HEADWAY_MIN_MS, Interval, Sighting, Vehicle, group_into_vehicles, merge_vehicles, unexplained_reads,
+    HEADWAY_MIN_MS, Interval, QUEUE_WAIT_MS, Sighting, Vehicle, group_into_vehicles, merge_vehicles, unexplained_reads,
 };
 use crate::sensing::evidence::Modality;
 use crate::sensing::scan::{MISREAD_CHARS_MAX, PassTiming, Scan, edit_distance};
@@ -211,11 +211,28 @@ impl Ledger {
             window_ms,
         );
         mutant!(NumbersFormVehicles, return vehicles);
+        // A distant record may be of a second pass. It must not displace its device's record of the first one, which has
+        // a wrong number if nobody expects that number and no other device read it.
+        let displaces_record = |distant: &Sighting<'_>, one: &Sighting<'_>| {
+            let has_wrong_number = |item: &Sighting<'_>| {
+                let case = self.cases.get(item.visit);
+                let mut reads = sightings.iter().filter(|other| other.visit == item.visit);
+                case.is_some_and(|case| case.is_unannounced() && !case.is_unidentified())
+                    && reads.all(|other| other.scanner() == item.scanner())
+            };
+            one.during.gap_ms(distant.during) > QUEUE_WAIT_MS.max(window_ms)
+                && sightings.iter().any(|item| {
+                    item.scanner() == distant.scanner()
+                        && item.during.gap_ms(one.during) <= window_ms
+                        && has_wrong_number(item)
+                })
+        };
         // A number or plate links the records of a truck that waited between two devices. A similar number is less reliable.
         merge_vehicles(&mut vehicles, |one, other| {
             let records = one.record.zip(other.record);
-            one.visit == other.visit
-                || records.is_some_and(|((_, id), (_, other))| traffic.have_same_plate((one.at, id), other))
+            let is_same_truck = one.visit == other.visit
+                || records.is_some_and(|((_, id), (_, other))| traffic.have_same_plate((one.at, id), other));
+            is_same_truck && !displaces_record(one, other) && !displaces_record(other, one)
         });
         merge_vehicles(&mut vehicles, |one, other| {
             one.during.gap_ms(other.during) <= window_ms

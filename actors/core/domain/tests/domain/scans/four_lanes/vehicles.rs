@@ -157,6 +157,46 @@ fn conflicting_valid_numbers_release_nothing_until_an_officer_assigns_the_record
 }
 
 #[test]
+fn resolving_a_conflict_restores_no_release_before_the_vehicles_weighing_is_compared() {
+    for is_overweight in [true, false] {
+        let records: [Record<'_>; 3] = [
+            (Ocr, &[CONTAINER], 0, clean()),
+            (Weighbridge, &[], 2, ticket(15, is_overweight)),
+            (Radiography, &[UNANNOUNCED], 5, clean()),
+        ];
+        check(true, &records, |site| {
+            site.reassign_first_scan(UNANNOUNCED, CONTAINER);
+            assert!(!site.may_leave(CONTAINER));
+            site.advance(JOIN_WAIT_MS);
+            assert_eq!(site.may_leave(CONTAINER), !is_overweight);
+        });
+    }
+}
+
+#[test]
+fn first_record_of_a_second_pass_does_not_resolve_a_conflict_of_the_first() {
+    let records: [Record<'_>; 3] = [
+        (Radiation, &[UNANNOUNCED], 0, clean()),
+        (Radiography, &[CONTAINER], 10, clean()),
+        (Radiation, &[CONTAINER], 720, clean()),
+    ];
+    check(true, &records, |site| assert!(!site.may_leave(CONTAINER)));
+}
+
+#[test]
+fn trucks_that_wait_long_between_two_devices_have_no_conflict() {
+    let records: [Record<'_>; 4] = [
+        (Ocr, &[CONTAINER], 0, clean()),
+        (Radiography, &[CONTAINER], 400, clean()),
+        (Ocr, &[OTHER_CONTAINER], 410, clean()),
+        (Radiography, &[OTHER_CONTAINER], 800, clean()),
+    ];
+    check(true, &records, |site| {
+        assert!(site.may_leave(CONTAINER) && site.may_leave(OTHER_CONTAINER));
+    });
+}
+
+#[test]
 fn plate_reveals_a_conflict_beyond_the_window() {
     for has_same_plate in [true, false] {
         let mut site = site(true);
@@ -453,6 +493,42 @@ fn suspicious_image_that_lost_its_record_stops_the_container_of_that_record() {
     );
     site.drain_inboxes();
     assert!(site.case(CONTAINER).scans.iter().any(|item| item.scan.is_notice()) && !site.may_leave(CONTAINER));
+}
+
+#[test]
+fn late_image_without_its_record_stops_the_earlier_container_that_lacks_one_only_if_suspicious() {
+    for image_weight in [Some(CONTRABAND), clean().image_weight] {
+        let mut site = site(true);
+        let start = site.now;
+        site.lanes_are_stalled = true;
+        let record = site.write_record(Radiography, &[CONTAINER], start, clean());
+        site.loads.insert(record.id, (Vec::new(), clean()));
+        site.lanes_are_stalled = false;
+        site.drain_inboxes();
+        site.wait(200_000);
+        let now = site.now;
+        let image = site.write_record(
+            Radiography,
+            &[],
+            now,
+            Load {
+                image_weight,
+                ..clean()
+            },
+        );
+        let is_clean = image_weight != Some(CONTRABAND);
+        assert_eq!(site.may_leave(CONTAINER), is_clean);
+
+        let (inspection, reason) = (site.case(image.named.as_str()).no, "gone".to_owned());
+        let close = portcullis_domain::command::VisitCommand::Close { inspection, reason };
+        site.external("ana", ExternalBody::Visit(close)).unwrap();
+        site.wait(100_000);
+        let now = site.now;
+        site.write_record(Radiography, &[OTHER_CONTAINER], now, clean());
+        assert_eq!(site.may_leave(CONTAINER), is_clean, "after the image's case has ended");
+        assert!(site.may_leave(OTHER_CONTAINER));
+        site.assert_consistent();
+    }
 }
 
 #[test]
