@@ -144,6 +144,7 @@ async fn todays_ticket_is_found_among_one_and_a_half_million_under_a_memory_cap(
     .await
     .ok_json();
     let old = "2020-01-01 10:00:00,20000\n".repeat(750_000);
+    let now = time::format_date_time(time::now());
     fs::create_dir(dir.path().join("in")).unwrap();
     for (name, text) in [
         ("scale.toml", SCALE),
@@ -153,7 +154,7 @@ async fn todays_ticket_is_found_among_one_and_a_half_million_under_a_memory_cap(
         ),
         (
             "in/all.csv",
-            &format!("Time,Gross\n{old}{},29900\n{old}", time::format_date_time(time::now())),
+            &format!("Time,Gross\n{old}{now},29900\n{old}{now},31200\n"),
         ),
     ] {
         fs::write(dir.path().join(name), text).unwrap();
@@ -165,10 +166,9 @@ async fn todays_ticket_is_found_among_one_and_a_half_million_under_a_memory_cap(
     );
     let mut gateway = gateway.stdout(Stdio::piped()).spawn().unwrap();
     let mut lines = BufReader::new(gateway.stdout.take().unwrap()).lines();
-    // Tickets are delivered oldest first.
-    let first = tokio::time::timeout(TIMEOUT, lines.next_line()).await.unwrap().unwrap();
-    assert!(
-        first.as_ref().is_some_and(|line| line.contains("all.csv:750002")),
-        "{first:?}"
-    );
+    // Tickets are delivered in the order of their rows.
+    for row in ["all.csv:750002", "all.csv:1500003"] {
+        let next = tokio::time::timeout(TIMEOUT, lines.next_line()).await.unwrap().unwrap();
+        assert!(next.as_ref().is_some_and(|line| line.contains(row)), "{next:?}");
+    }
 }

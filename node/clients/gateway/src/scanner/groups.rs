@@ -105,7 +105,7 @@ impl ScanGroup {
     }
 
     /// Orders scans oldest first, and a corrected log row after its earlier version.
-    pub(super) fn sort_key(&self) -> (u64, Option<(u64, u64)>) {
+    fn sort_key(&self) -> (u64, Option<(u64, u64)>) {
         let corrected_mtime_ms = self.primary.corrected_mtime_ms;
         let in_log = self
             .log_part
@@ -435,6 +435,29 @@ impl<'a> GroupBuilder<'a> {
         groups.sort_by_key(ScanGroup::sort_key);
         groups
     }
+}
+
+/// Sorts scans oldest first, but keeps each log's rows in the order in which they were written. After a backlog, only that
+/// order tells the ledger when a row with a wrong time was made. A correction follows its earlier version from any log.
+pub(super) fn sorted_for_delivery(mut groups: Vec<ScanGroup>) -> Vec<ScanGroup> {
+    groups.sort_by_key(|group| group.sort_key().1);
+    let (mut latest_ms_by_log, mut latest_ms_by_id) = (BTreeMap::new(), BTreeMap::new());
+    let mut keyed = Vec::from_iter(groups.into_iter().map(|group| {
+        let (mut at_ms, in_log) = group.sort_key();
+        if in_log.is_some() {
+            let log_ms = latest_ms_by_log.entry(group.primary.name.clone()).or_insert(at_ms);
+            at_ms = at_ms.max(*log_ms);
+            if let Some(id) = &group.record.id {
+                let id_ms = latest_ms_by_id.entry(id.clone()).or_insert(at_ms);
+                at_ms = at_ms.max(*id_ms);
+                *id_ms = at_ms;
+            }
+            *log_ms = at_ms;
+        }
+        ((at_ms, in_log), group)
+    }));
+    keyed.sort_by_key(|(key, _)| *key);
+    keyed.into_iter().map(|(_, group)| group).collect()
 }
 
 fn record_group(primary: &Entry, mut record: Record, catalog: &Catalog) -> ScanGroup {

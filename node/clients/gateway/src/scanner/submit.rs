@@ -18,7 +18,7 @@ use portcullis_wire::scan::decode_record;
 use serde_json::{Value, json};
 
 use super::device_clock::DeviceClock;
-use super::groups::{RecordCache, ScanGroup};
+use super::groups::{RecordCache, ScanGroup, sorted_for_delivery};
 use super::index::list;
 use super::listing::Entry;
 use super::logs::Logs;
@@ -126,7 +126,7 @@ pub(super) fn find_scans(path: &Path, scanner: &mut Scanner) -> Result<Vec<ScanG
     failure.map_or(Ok(()), Err)?;
     let is_wanted = |entry: &Entry| is_wanted(entry) && !logs.contains(entry);
     groups.extend(RecordCache::default().groups(&listing, scanner, &is_wanted)?);
-    groups.sort_by_key(ScanGroup::sort_key);
+    let mut groups = sorted_for_delivery(groups);
     let unread = unread::find(&listing, &groups, &is_wanted);
     logs.report_damage(std::time::Duration::ZERO, std::time::Instant::now());
     DeviceClock::default().correct(&mut groups, logs.latest_lines, scanner);

@@ -19,7 +19,7 @@ use tokio::time::{sleep, timeout};
 
 use self::recognition::Recognition;
 use super::device_clock::DeviceClock;
-use super::groups::{RecordCache, ScanGroup, may_start_scan};
+use super::groups::{RecordCache, ScanGroup, may_start_scan, sorted_for_delivery};
 use super::heartbeat::{self, FolderHealth};
 use super::index::Index;
 use super::journal::Journal;
@@ -276,7 +276,7 @@ impl Folder {
                 .groups_among(&self.watched, &self.index.catalog, scanner, &is_new)?,
         );
         self.journal.check()?;
-        groups.sort_by_key(ScanGroup::sort_key);
+        let mut groups = sorted_for_delivery(groups);
         self.clock.correct(&mut groups, log_lines, scanner);
         let (mut previous, now) = (std::mem::take(&mut self.pending), Instant::now());
         for group in &groups {

@@ -209,6 +209,50 @@ fn submits_tickets_and_reports_bad_rows_and_unmapped_tables() {
     assert_eq!(fixture.folder.unread_to_report, 1);
 }
 
+/// Writes each version of a log a minute after the last, without delivering. Returns the order of the pending tickets.
+/// A row has a ticket number, a time, and a gross mass in tonnes that identifies it in the result.
+fn delivery_order(logs: &[(&str, &[(u32, &str, u64)])]) -> Vec<u64> {
+    let mut fixture = Fixture::new(MAPPING, 0);
+    let header = WEIGHBRIDGE_TICKETS.lines().next().unwrap();
+    let mut written_at = std::time::SystemTime::now() - Duration::from_secs(3600);
+    for (name, rows) in logs {
+        let rows = rows
+            .iter()
+            .map(|(ticket, at, tonnes)| format!("{ticket};02.03.2026;{at}:00;;;{tonnes}.000;\n"));
+        let path = fixture.scanner.folder.join(name);
+        fs::write(&path, format!("{header}\n{}", String::from_iter(rows))).unwrap();
+        written_at += Duration::from_secs(60);
+        let file = fs::File::options().write(true).open(path).unwrap();
+        file.set_modified(written_at).unwrap();
+        fixture.poll();
+    }
+    let tonnes = |scan: &v1::ScanRecord| {
+        let weighing: serde_json::Value = serde_json::from_slice(&scan.files[0].content).unwrap();
+        weighing["gross_kg"].as_u64().unwrap() / 1000
+    };
+    fixture.deliver().iter().map(tonnes).collect()
+}
+
+#[test]
+fn rows_keep_their_order_in_the_log_after_its_clock_was_set_back() {
+    let stepped = [(1, "10:00", 21), (2, "09:02", 22), (3, "09:04", 23)];
+    let other = [(7, "09:30", 20), (8, "10:30", 24)];
+    assert_eq!(
+        delivery_order(&[("a.csv", &stepped), ("b.csv", &other)]),
+        [20, 21, 22, 23, 24]
+    );
+}
+
+#[test]
+fn a_correction_follows_its_earlier_version_from_any_log() {
+    let first = [(1, "10:00", 20), (2, "11:00", 21), (3, "10:02", 22)];
+    let corrected = [(3, "10:02", 23), (4, "10:03", 24)];
+    for name in ["a.csv", "b.csv"] {
+        let order = delivery_order(&[("a.csv", &first), (name, &corrected)]);
+        assert_eq!(order, [20, 21, 22, 23, 24], "{name}");
+    }
+}
+
 #[test]
 fn skips_old_rows_unless_whole_log_is_old() {
     // 09:01 and 10:00 UTC on the day of the tickets.

@@ -418,7 +418,7 @@ fn compressed_log_yields_only_undelivered_records() {
 fn row_without_a_time_lies_between_the_previous_row_and_the_write() {
     let scans = Fixture::following(SCALE, HEADER).append_at(200, &format!("{}??,39900\n{}", ticket(0), ticket(199)));
     assert_eq!(
-        (scans[2].captured_at.0, scans[2].clues.span.before_ms),
+        (scans[1].captured_at.0, scans[1].clues.span.before_ms),
         (at(200), 200_000)
     );
 }
