@@ -66,7 +66,7 @@ fn rare_combinations_have_no_violation() {
         702, 1108, 20128, 20197, 20307, 20553, 20656, 20765, 20982, 21251, 21503, 21516, 21628, 21703, 21980, 22168,
         23312, 23579, 25793, 25886, 26406, 27777, 28507, 28988, 29855, 29998, 30334, 32031, 32476, 32921, 33024, 38955,
         50648, 60053, 71299, 121189, 130654, 131032, 131287, 141069, 141142, 150688, 160435, 160482, 170609, 181669,
-        182062, 187397,
+        182062, 187397, 193997, 194999,
     ]);
 }
 
@@ -116,6 +116,46 @@ fn a_record_with_a_wrong_time_in_a_backlog_stops_its_truck() {
         story.add(SUSPECT, Mishap::Device(source, DeviceFault::Backlog));
         assert!(campaign.judge(&story).violations.is_empty(), "{story}");
     }
+}
+
+#[test]
+fn a_record_in_a_backlog_stops_its_truck_after_the_clock_was_set_back() {
+    let mut campaign = Campaign::new(Version::NEWEST).unwrap();
+    for (source, cargo) in [(Source::Scale, Cargo::ExcessMass), (Source::Portal, Cargo::GammaSource)] {
+        // When the last truck with a right time arrives, the first truck of the backlog, and the first with a wrong time.
+        for (right_s, backlog, step) in [(480, 1, SUSPECT), (480, 1, 2), (100, 2, 2), (100, SUSPECT, SUSPECT)] {
+            let suspect = Truck {
+                cargo,
+                ..Truck::compliant(SUSPECT, 600)
+            };
+            let mut trucks = vec![Truck::compliant(1, right_s), suspect, Truck::compliant(4, 700)];
+            if step != SUSPECT {
+                trucks.insert(1, Truck::compliant(step, 550));
+            }
+            let mut story = Story::new(trucks);
+            story.add(backlog, Mishap::Device(source, DeviceFault::Backlog));
+            story.add(step, Mishap::Device(source, DeviceFault::ClockOffSeconds(-3600)));
+            assert!(campaign.judge(&story).violations.is_empty(), "{story}");
+        }
+    }
+}
+
+#[test]
+fn an_alarm_stops_a_truck_that_was_delivered_at_its_time_but_has_only_wrong_times() {
+    let suspect = Truck {
+        cargo: Cargo::GammaSource,
+        ..Truck::compliant(SUSPECT, 600)
+    };
+    let mut trucks = Vec::from_iter([(1, 450), (2, 550)].map(|(id, at)| Truck::compliant(id, at)));
+    trucks.extend([suspect, Truck::compliant(4, 650)]);
+    let mut story = Story::new(trucks);
+    story.add(SUSPECT, Mishap::Field(Source::Xray, Field::Time, FieldFault::Wrong));
+    story.add(
+        SUSPECT,
+        Mishap::Device(Source::Camera, DeviceFault::ClockOffSeconds(-45)),
+    );
+    let mut campaign = Campaign::new(Version::NEWEST).unwrap();
+    assert!(campaign.judge(&story).violations.is_empty(), "{story}");
 }
 
 #[test]

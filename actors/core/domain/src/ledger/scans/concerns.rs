@@ -267,16 +267,17 @@ impl Ledger {
         let mut affected = Vec::from_iter(traffic.concerns.iter().filter(|(key, concern)| {
             let is_near =
                 key.0.0.abs_diff(at.0) <= PassTiming::MAX_MS || concern.received_at.0.abs_diff(at.0) <= QUEUE_WAIT_MS;
-            // The changed record's own time may be wrong.
-            let is_near_now = [key.0, concern.received_at]
-                .iter()
-                .any(|time| time.0.abs_diff(position.at.0) <= QUEUE_WAIT_MS);
+            // The time of the changed record may be wrong, and so may that of a concern from a backlog.
+            let may_be_near = (key.0..=concern.received_at).contains(&at)
+                || [key.0, concern.received_at]
+                    .iter()
+                    .any(|time| time.0.abs_diff(position.at.0) <= QUEUE_WAIT_MS);
             let is_unclaimed = || !concern.is_assigned && self.scans.joined_slots(concern.record.id).next().is_none();
             match concern.is_from_portal {
                 true => {
-                    is_near || (is_near_now && is_unclaimed()) || visit.is_some_and(|no| concern.notified.contains(&no))
+                    is_near || (may_be_near && is_unclaimed()) || visit.is_some_and(|no| concern.notified.contains(&no))
                 }
-                false => (is_near || (is_near_now && is_unclaimed())) && has_other_sources,
+                false => (is_near || (may_be_near && is_unclaimed())) && has_other_sources,
             }
         }));
         affected.sort_by_key(|(key, concern)| (!concern.is_from_portal, key.0.0.abs_diff(at.0)));
@@ -438,7 +439,12 @@ impl Ledger {
                     })
             }));
             owners.extend(swapped);
-            owners.extend(self.owners_after_clock_step(traffic, view, (key, &traffic.unnumbered[&key])));
+            let record = (key, &traffic.unnumbered[&key]);
+            owners.extend(self.owners_after_clock_step(traffic, view, record));
+            if owners.iter().all(|owner| !traffic.has_plate_of(owner, key)) {
+                let mistimed = self.delivered_during(traffic, view, record);
+                owners.extend(mistimed.filter(|other| !self.has_unambiguous_record(traffic, view, other, window_ms)));
+            }
         } else if let Some(index) = named {
             let neighbours = view.vehicles.iter().enumerate().filter(|(other, vehicle)| {
                 let reach_ms = if other.abs_diff(index) <= QUEUE_LENGTH_MAX {

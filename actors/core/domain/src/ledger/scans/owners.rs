@@ -22,8 +22,8 @@ pub(super) const DELIVERY_WINDOWS: u64 = 3;
 const SIGHTINGS_PER_ALARM_MAX: usize = 32;
 
 impl LaneTraffic {
-    /// Returns the time of an unnumbered record's delivery, if that is far from its stated time. After a backlog, the
-    /// time of its device's next record stands for the delivery too, because a device delivers its records in order.
+    /// Returns the time of an unnumbered record's delivery, if that is far from its stated time. A device delivers in
+    /// order, so after a backlog the time of its next record counts too, as do the estimates after a step of its clock.
     pub(super) fn delivery_times(&self, key: RecordKey, received_at: Timestamp) -> Vec<Timestamp> {
         let is_distant = |at: &Timestamp| Interval::instant(*at).gap_ms(self.observation(key).during) > QUEUE_WAIT_MS;
         let Some(record) = self.unnumbered.get(&key).filter(|_| is_distant(&received_at)) else {
@@ -34,8 +34,29 @@ impl LaneTraffic {
             .iter()
             .filter(|(_, other)| other.scanner == record.scanner && other.source > record.source);
         let next = later.min_by_key(|(_, other)| other.source).map(|((at, _), _)| *at);
-        let in_backlog = next.filter(|at| *at < received_at && is_distant(at));
+        let after_step = self.times_after_clock_step(key, record).into_iter().flatten();
+        let in_backlog = next.into_iter().chain(after_step);
+        let in_backlog = in_backlog.filter(|at| *at < received_at && is_distant(at));
         Vec::from_iter([received_at].into_iter().chain(in_backlog))
+    }
+
+    /// If its device's clock was set far back, returns the latest times at which a record may really have been made. They
+    /// take the first record after the step for that of a vehicle that followed within minutes, or of the next after a pause.
+    fn times_after_clock_step(&self, key: RecordKey, record: &UnnumberedRecord) -> Option<Vec<Timestamp>> {
+        let delivered = || {
+            let all = self.unnumbered.iter();
+            all.filter(|(_, other)| other.scanner == record.scanner && other.source <= record.source)
+        };
+        let ((latest_at, _), latest) = delivered().next_back().filter(|((at, _), _)| *at > key.0)?;
+        let after_step = delivered()
+            .filter(|((at, _), other)| other.source > latest.source && latest_at.millis_since(*at) > QUEUE_WAIT_MS);
+        let ((first_at, _), _) = after_step.min_by_key(|(_, other)| other.source)?;
+        let soon = latest_at.plus_millis(QUEUE_WAIT_MS);
+        let after_pause = self.sightings.range((soon, InspectionNo(0))..).next();
+        let times = [soon].into_iter().chain(after_pause.map(|((at, _), _)| *at));
+        Some(Vec::from_iter(
+            times.map(|at| at.plus_millis(key.0.millis_since(*first_at))),
+        ))
     }
 
     fn first_delivery(&self, vehicle: &Vehicle<'_>) -> Option<Timestamp> {
@@ -488,33 +509,48 @@ impl Ledger {
 mod tests {
     use super::*;
 
+    fn minute(minutes: u64) -> Timestamp {
+        Timestamp(minutes * 60_000)
+    }
+
+    fn deliver(traffic: &mut LaneTraffic, scanner: &str, at: Timestamp) -> RecordKey {
+        let record = UnnumberedRecord {
+            scanner: DeviceId::new(scanner).unwrap(),
+            source: InspectionNo(traffic.unnumbered.len() as u64),
+            has_image: false,
+            is_portal: true,
+            joined: Vec::new(),
+        };
+        let key = (at, Digest::of(scanner.as_bytes()));
+        traffic.unnumbered.insert(key, record);
+        key
+    }
+
     #[test]
     fn a_backlog_of_any_length_keeps_the_time_of_the_next_record_of_the_device() {
-        let minute = |minutes: u64| Timestamp(minutes * 60_000);
         let mut traffic = LaneTraffic::default();
-        let mut deliver = |scanner: &str, at: Timestamp| {
-            let record = UnnumberedRecord {
-                scanner: DeviceId::new(scanner).unwrap(),
-                source: InspectionNo(traffic.unnumbered.len() as u64),
-                has_image: false,
-                is_portal: true,
-                joined: Vec::new(),
-            };
-            let key = (at, Digest::of(scanner.as_bytes()));
-            traffic.unnumbered.insert(key, record);
-            key
-        };
-        let mistimed = deliver("portal", minute(1));
-        deliver("scale", minute(90));
-        let next = deliver("portal", minute(100));
+        let mistimed = deliver(&mut traffic, "portal", minute(1));
+        deliver(&mut traffic, "scale", minute(90));
+        let next = deliver(&mut traffic, "portal", minute(100));
         for at in 101..1_999 {
-            deliver("portal", minute(at));
+            deliver(&mut traffic, "portal", minute(at));
         }
-        let last = deliver("portal", minute(1_999));
+        let last = deliver(&mut traffic, "portal", minute(1_999));
 
         let now = minute(2_000);
         assert_eq!(traffic.delivery_times(mistimed, now), [now, minute(100)]);
         assert_eq!(traffic.delivery_times(next, now), [now], "its own time is plausible");
         assert_eq!(traffic.delivery_times(last, now), [], "it is not late");
+    }
+
+    #[test]
+    fn a_clock_that_was_set_back_gives_estimates_but_swapped_records_do_not() {
+        let mut traffic = LaneTraffic::default();
+        let [_, swapped, first, second] = [100, 99, 42, 45].map(|at| deliver(&mut traffic, "portal", minute(at)));
+
+        let now = minute(200);
+        assert_eq!(traffic.delivery_times(swapped, now), [now, minute(42)]);
+        assert_eq!(traffic.delivery_times(first, now), [now, minute(105)]);
+        assert_eq!(traffic.delivery_times(second, now), [now, minute(108)]);
     }
 }
