@@ -209,9 +209,11 @@ fn submits_tickets_and_reports_bad_rows_and_unmapped_tables() {
     assert_eq!(fixture.folder.unread_to_report, 1);
 }
 
-/// Writes each version of a log a minute after the last, without delivering. Returns the order of the pending tickets.
-/// A row has a ticket number, a time, and a gross mass in tonnes that identifies it in the result.
-fn delivery_order(logs: &[(&str, &[(u32, &str, u64)])]) -> Vec<u64> {
+/// A ticket's number, its time, and its gross mass in tonnes.
+type TicketRow<'a> = (u32, &'a str, u64);
+
+/// Writes each version of a log a minute after the last, without delivering. Returns the masses in the order of delivery.
+fn delivery_order(logs: &[(&str, &[TicketRow<'_>])]) -> Vec<u64> {
     let mut fixture = Fixture::new(MAPPING, 0);
     let header = WEIGHBRIDGE_TICKETS.lines().next().unwrap();
     let mut written_at = std::time::SystemTime::now() - Duration::from_secs(3600);
