@@ -6,7 +6,7 @@ use portcullis_identity::authority::replace_secret;
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 
-use crate::support::{Timeouts, eventually, free_port, portcullis_process};
+use crate::support::{Timeouts, eventually, free_port, healthy_status, portcullis_process};
 use crate::tls_cluster::{COMMAND_TIMEOUT, TestSeaport, assert_denied, run};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -244,7 +244,7 @@ async fn certificates_and_ca_rotate_under_load_without_failed_requests() {
     announce_until_reloaded(previous_reloads).await;
     // Ben's certificate is still from the old CA.
     assert_denied(&port.run_as("person-ben", &["cluster", "status"]).await, "with the CA");
-    let status = port.run_as("person-ana", &["cluster", "status"]).await.ok_json();
+    let status = healthy_status(async || port.run_as("person-ana", &["cluster", "status"]).await).await;
     assert_eq!(status["health"], "healthy", "{status}");
 }
 
@@ -289,7 +289,7 @@ async fn node_joins_by_token_and_its_removal_logs_the_authenticated_caller() {
     .await;
 
     // Send the request to a follower, which must forward it to the leader.
-    let status = port.run_as("person-ana", &["cluster", "status"]).await.ok_json();
+    let status = healthy_status(async || port.run_as("person-ana", &["cluster", "status"]).await).await;
     let follower = (1..=3).find(|node| status["leader"] != *node).unwrap();
     let remove = ["cluster", "remove", "4", "--principal", "person/ben"];
     let identity = port.path("person-ana.pem");

@@ -15,7 +15,7 @@ use portcullis_wire::reading_blob::readings_to_blob;
 use tonic::{Code, Status};
 
 use crate::support::{
-    Cluster, CommandOutput, announce_and_scan, deadline, eventually, free_port, full_lane, portcullis,
+    Cluster, CommandOutput, announce_and_scan, deadline, eventually, free_port, full_lane, healthy_status, portcullis,
     release_and_depart,
 };
 
@@ -108,7 +108,7 @@ async fn archive_round_trip(archive_config: &str) -> Vec<Digest> {
     )
     .await;
     assert_eq!(saved.ok_json()["saved"].as_array().unwrap().len(), digests.len());
-    let status = run(&cluster, &["cluster", "status"]).await.ok_json();
+    let status = healthy_status(async || run(&cluster, &["cluster", "status"]).await).await;
     assert_eq!(status["readings"]["lost"], 0, "{status}");
     digests
 }

@@ -6,7 +6,7 @@ use portcullis_test_support::Missing;
 use tempfile::TempDir;
 use tokio::process::{Child, Command};
 
-use crate::support::{CommandOutput, eventually, free_port, portcullis_process};
+use crate::support::{CommandOutput, eventually, free_port, healthy_status, portcullis_process};
 use crate::tls_cluster::{assert_denied, run};
 
 const SERVER_AND_CLIENT_AUTH: &str = "serverAuth,clientAuth";
@@ -193,7 +193,7 @@ async fn documented_name_mappings_work_and_foreign_trust_domain_is_refused() {
         )
         .await
         .ok_json();
-    company.run_as("tos", &["cluster", "status"]).await.ok_json();
+    healthy_status(async || company.run_as("tos", &["cluster", "status"]).await).await;
     assert_denied(&company.run_as("tos", &["inspection", "ls"]).await, "NOT_PERMITTED");
     assert_denied(&company.run_as("staging", &["access", "ls"]).await, "trust domain");
 

@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use tonic::{Code, Status};
 
 use crate::support::{
-    Cluster, CommandOutput, RpcRefusal, announce_and_scan, deadline, eventually, full_lane, portcullis,
+    Cluster, CommandOutput, RpcRefusal, announce_and_scan, deadline, eventually, full_lane, healthy_status, portcullis,
     release_and_depart,
 };
 
@@ -144,7 +144,7 @@ async fn readings_are_replicated_by_conclusion_and_survive_replacing_every_node(
     let mut removed_node = cluster.nodes.remove(&1).unwrap();
     assert!(!removed_node.wait_for_exit().await, "a removed node stops itself");
     wait_until_replicated(&cluster, &all_digests).await;
-    let status = run(&cluster, 5, &["cluster", "status"]).await.ok_json();
+    let status = healthy_status(async || run(&cluster, 5, &["cluster", "status"]).await).await;
     assert_eq!(
         (&status["readings"]["missing"], &status["readings"]["lost"]),
         (&0.into(), &0.into())
@@ -226,7 +226,7 @@ async fn unreplicated_readings_are_reported_and_copied_to_a_new_node() {
     let inspection = announce_and_scan(&cluster, &visits[0], 1).await;
     let digests = reading_digests(&inspection);
     eventually("the status counts the unreplicated readings", async || {
-        let status = run(&cluster, 1, &["cluster", "status"]).await.ok_json();
+        let status = run(&cluster, 1, &["cluster", "status"]).await.json();
         match status["readings"]["alone"].as_u64() {
             Some(unreplicated) if unreplicated == digests.len() as u64 => Ok(()),
             _ => Err(status["readings"].to_string()),
@@ -392,7 +392,7 @@ async fn retention_deletes_readings_but_preserves_evidence() {
         "the evidence is preserved"
     );
     assert_eq!(shown.timeline.last().unwrap().kind, "readings_deleted");
-    let status = run(&cluster, 1, &["cluster", "status"]).await.ok_json();
+    let status = healthy_status(async || run(&cluster, 1, &["cluster", "status"]).await).await;
     assert_eq!(
         (&status["readings"]["missing"], &status["readings"]["lost"]),
         (&0.into(), &0.into()),

@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::support::{Cluster, CommandOutput, portal_only_lane, portcullis, signing_key_hex, test_data};
+use crate::support::{
+    Cluster, CommandOutput, healthy_status, portal_only_lane, portcullis, signing_key_hex, test_data,
+};
 
 /// Replaying the recorded pass is CPU-bound, and takes about 20 s on two overloaded cores.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(120);
@@ -147,7 +149,7 @@ fn json_u64(value: &Value) -> u64 {
 }
 
 async fn read_commands_work_against_a_follower(cli: &Cli) {
-    let status = cli.run_ok(&["cluster", "status"]).await;
+    let status = healthy_status(async || cli.run(&["cluster", "status"]).await).await;
     assert_eq!(status["health"], "healthy", "{status}");
     assert_ne!(
         json_u64(&status["leader"]),

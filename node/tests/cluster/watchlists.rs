@@ -6,7 +6,7 @@ use portcullis_config::policy_to_toml;
 use portcullis_domain::policy::{Policy, SelectionPolicy};
 use serde_json::{Value, json};
 
-use crate::support::{CommandOutput, eventually};
+use crate::support::{CommandOutput, eventually, healthy_status};
 use crate::tls_cluster::{TestSeaport, assert_denied};
 
 /// An officer, analyst, auditor and privacy officer.
@@ -79,7 +79,7 @@ async fn hit_requires_review_and_dismissal_survives_list_updates_new_visits_and_
     a_visit_that_ends_before_its_screening_raises_an_alarm(&port).await;
 
     // The new leader has the lists, the dismissal and the key for random sampling.
-    let leader = port.run_as(BEN, &["cluster", "status"]).await.ok_json()["leader"].as_u64();
+    let leader = healthy_status(async || port.run_as(BEN, &["cluster", "status"]).await).await["leader"].as_u64();
     port.nodes[leader.unwrap() as usize - 1].kill().await.unwrap();
     announce_with_importer(&port, RETURNING, TRADER).await;
     announce_with_importer(&port, LATER, "Metals Dorvath Ltd").await;

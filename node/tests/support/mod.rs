@@ -24,7 +24,7 @@ pub(crate) use portcullis_client::channel;
 pub(crate) use portcullis_client::request_with_timeout as deadline;
 pub(crate) use request::{RpcRefusal, announce_request, manifest, request_context};
 pub(crate) use timeouts::Timeouts;
-pub(crate) use wait::{DEADLINE, eventually};
+pub(crate) use wait::{DEADLINE, eventually, healthy_status};
 
 /// Returns a free loopback address. First waits for one of the slots that limit how many tests run clusters at once. If
 /// the port were chosen before that wait, another process could take it in the meantime.

@@ -4,6 +4,9 @@ use std::time::{Duration, Instant};
 
 use portcullis_domain::backoff::Backoff;
 use portcullis_test_support::take_cluster_slot;
+use serde_json::Value;
+
+use super::CommandOutput;
 
 /// The longest wait for any condition, chosen to be enough on a busy machine.
 pub(crate) const DEADLINE: Duration = Duration::from_secs(40);
@@ -24,4 +27,17 @@ pub(crate) async fn eventually<T>(description: &str, mut probe: impl AsyncFnMut(
             Err(_) => tokio::time::sleep(backoff.next_delay()).await,
         }
     }
+}
+
+/// Repeats `status`, which runs `cluster status`, until the cluster is healthy, and returns that status. A single call
+/// may report a node that is briefly behind, above all after a start or a change of members.
+pub(crate) async fn healthy_status(mut status: impl AsyncFnMut() -> CommandOutput) -> Value {
+    eventually("the cluster is healthy", async || {
+        let output = status().await;
+        match output.code {
+            Some(0) => Ok(output.json()),
+            _ => Err(format!("{output:?}")),
+        }
+    })
+    .await
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::support::{Demo, Timeouts, portcullis, portcullis_with_timeouts};
+use crate::support::{Demo, Timeouts, healthy_status, portcullis, portcullis_with_timeouts};
 
 /// Longer than a demo of this size takes on a busy machine.
 const DEMO_TIMEOUT: Duration = Duration::from_secs(110);
@@ -224,12 +224,9 @@ async fn demo_locks_its_directory_and_sigint_stops_all_nodes() {
         second.stderr.contains("another demo is running in") && second.stderr.contains("--dir"),
         "{second:?}"
     );
-    let status = portcullis(
-        &["cluster", "status", "--endpoint", &demo.endpoints[2]],
-        Duration::from_secs(15),
-    )
-    .await;
-    assert_eq!(status.ok_json()["health"], "healthy", "the first demo is unaffected");
+    let arguments = ["cluster", "status", "--endpoint", &demo.endpoints[2]];
+    let status = healthy_status(async || portcullis(&arguments, Duration::from_secs(15)).await).await;
+    assert_eq!(status["health"], "healthy", "the first demo is unaffected");
 
     let endpoints = demo.endpoints.clone();
     let (exit_status, printed) = demo.interrupt().await;
