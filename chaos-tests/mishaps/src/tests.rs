@@ -283,6 +283,47 @@ fn a_late_alarm_reaches_its_truck_after_the_clock_was_set_back() {
     assert_eq!(case.unwrap().stage, Stage::UnderReview);
 }
 
+fn story_with_suspect(cargo: Cargo, arrives_s: u64, others: &[(usize, u64)]) -> Story {
+    let mut trucks = Vec::from_iter(others.iter().map(|(id, at_s)| Truck::compliant(*id, *at_s)));
+    trucks.push(Truck {
+        cargo,
+        ..Truck::compliant(SUSPECT, arrives_s)
+    });
+    trucks.sort_by_key(|truck| truck.arrives_s);
+    Story::new(trucks)
+}
+
+const SLOW_SCALE: Mishap = Mishap::Device(Source::Scale, DeviceFault::ClockOffSeconds(-45));
+
+#[test]
+fn a_followers_ticket_does_not_replace_one_without_a_mass() {
+    let mut campaign = Campaign::new(Version::NEWEST).unwrap();
+    for fault in [FieldFault::Missing, FieldFault::Unreadable] {
+        for follower_s in [615, 650] {
+            let mut story = story_with_suspect(Cargo::ExcessMass, 600, &[(4, follower_s)]);
+            story.add(SUSPECT, Mishap::Field(Source::Scale, Field::Mass, fault));
+            story.add(SUSPECT, SLOW_SCALE);
+            assert!(campaign.judge(&story).violations.is_empty(), "{story}");
+        }
+    }
+}
+
+#[test]
+fn a_record_with_a_wrong_time_reaches_its_truck_although_a_neighbours_was_joined_to_it() {
+    let mut alarm = story_with_suspect(Cargo::WeakNeutronSource, 640, &[(2, 600)]);
+    alarm.add(2, Mishap::Truck(TruckFault::Reverses));
+    alarm.add(SUSPECT, Mishap::Field(Source::Portal, Field::Time, FieldFault::Wrong));
+
+    let mut ticket = story_with_suspect(Cargo::ExcessMass, 600, &[(2, 500), (4, 640)]);
+    ticket.add(SUSPECT, Mishap::Field(Source::Scale, Field::Time, FieldFault::Wrong));
+    ticket.add(SUSPECT, SLOW_SCALE);
+
+    let mut campaign = Campaign::new(Version::NEWEST).unwrap();
+    for story in [alarm, ticket] {
+        assert!(campaign.judge(&story).violations.is_empty(), "{story}");
+    }
+}
+
 #[test]
 fn a_join_leaves_only_the_alarms_of_its_container() {
     let suspect = Truck {

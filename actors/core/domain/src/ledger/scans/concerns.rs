@@ -355,7 +355,11 @@ impl Ledger {
         });
         if let Some(key) = key.filter(|_| !is_matched) {
             for (delivered_at, later) in &at_delivery {
-                owners.extend(self.owners_at_delivery(traffic, later, &traffic.unnumbered[&key], *delivered_at));
+                let unnumbered = &traffic.unnumbered[&key];
+                owners.extend(self.owners_at_delivery(traffic, later, unnumbered, *delivered_at));
+                if *delivered_at == concern.received_at {
+                    owners.extend(self.passing_at_arrival(traffic, later, unnumbered, *delivered_at));
+                }
             }
         }
         let mut containers = BTreeMap::new();

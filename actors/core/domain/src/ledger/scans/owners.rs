@@ -316,8 +316,12 @@ impl Ledger {
             // After a retracted join, only the detached copy is left.
             let former = traffic.unnumbered.get(&key).into_iter().flat_map(|item| &item.joined);
             let holders = self.inspections_with_scan(key.1).chain(former.copied());
-            let mut copies = holders.filter_map(|no| self.cases.get(no)?.scan(key.1));
-            copies.any(|item| item.scan.is_damaged() || item.scan.has_finding(FindingCode::DeviceFault))
+            holders.filter_map(|no| self.cases.get(no)).any(|case| {
+                case.scan(key.1).is_some_and(|item| {
+                    let is_unreadable = item.scan.unreadable_finding().is_some() && case.scan_evidence(item).is_empty();
+                    is_unreadable || item.scan.is_damaged() || item.scan.has_finding(FindingCode::DeviceFault)
+                })
+            })
         };
         let may_be_of_vehicle = |index: usize| {
             let times = Vec::from_iter(records.iter().map(|key| traffic.observation(*key)));
@@ -397,6 +401,23 @@ impl Ledger {
                     && vehicle.is_near(delivery, QUEUE_WAIT_MS)
                     && view.lacks_record(traffic, vehicle, Some(&record.scanner), window_ms)
             }
+        };
+        view.vehicles.iter().filter(is_owner).collect()
+    }
+
+    /// Returns the vehicles that were passing when a record with a wrong time arrived, unless a number or plate gives them
+    /// another record of its device. One that was joined by time may be a neighbour's, which took the vacant place.
+    pub(super) fn passing_at_arrival<'v, 'a>(
+        &self,
+        traffic: &LaneTraffic,
+        view: &'v LaneView<'a>,
+        record: &UnnumberedRecord,
+        received_at: Timestamp,
+    ) -> Vec<&'v Vehicle<'a>> {
+        let is_owner = |vehicle: &&Vehicle<'_>| {
+            vehicle.is_near(Interval::instant(received_at), self.match_window_ms(record))
+                && !vehicle.was_seen_by(Some(&record.scanner))
+                && !view.records.iter().any(|key| traffic.has_plate_of(vehicle, *key))
         };
         view.vehicles.iter().filter(is_owner).collect()
     }

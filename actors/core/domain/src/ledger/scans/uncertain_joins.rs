@@ -55,9 +55,20 @@ impl Ledger {
         let at_delivery = (!is_matched).then(|| self.views_at_delivery(traffic, key, recorded.at));
         for (delivered_at, later) in at_delivery.into_iter().flatten() {
             let owners = self.owners_at_delivery(traffic, &later, record, delivered_at);
-            let mut more = self.contradicted_owners(traffic, &later, (key, record), owners);
-            more.retain(|vehicle| suspects.iter().all(|known| known.visits != vehicle.visits));
-            suspects.extend(more);
+            // A further owner could explain the record, so the narrower set is judged by itself too.
+            let mut wider = owners.clone();
+            if delivered_at == recorded.at {
+                add_vehicles(
+                    &mut wider,
+                    self.passing_at_arrival(traffic, &later, record, delivered_at),
+                );
+            }
+            let wider = (wider.len() > owners.len()).then_some(wider);
+            for owners in [owners].into_iter().chain(wider) {
+                let mut more = self.contradicted_owners(traffic, &later, (key, record), owners);
+                more.retain(|vehicle| suspects.iter().all(|known| known.visits != vehicle.visits));
+                suspects.extend(more);
+            }
         }
         let joins = suspects.into_iter().map(|vehicle| {
             let reason = match record.has_image {
