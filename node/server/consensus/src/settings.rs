@@ -21,9 +21,9 @@ use crate::storage::disk::{Disk, StdDisk};
 /// `election_min` and `election_max` before starting an election.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Timing {
-    /// The heartbeat interval, which is also a heartbeat's timeout.
+    /// The heartbeat interval.
     pub heartbeat: Duration,
-    /// Minimum election timeout.
+    /// Minimum election timeout, and the timeout of a heartbeat.
     pub election_min: Duration,
     /// Maximum election timeout, and the duration of the leader lease.
     pub election_max: Duration,

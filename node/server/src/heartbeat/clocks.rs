@@ -1,16 +1,11 @@
-//! Measures clock skew from heartbeat responses, and transfers leadership away from a node that is unfit to lead.
-
-use std::sync::atomic::Ordering;
-use std::time::Duration;
+//! Measures clock skew from heartbeat responses.
 
 use portcullis_domain::health_alarms::MAX_CLOCK_SKEW_MS;
 use portcullis_domain::id::NodeId;
 use tokio::time::Instant;
 
-use super::{Heartbeats, transfer_leadership};
+use super::Heartbeats;
 use crate::clock_guard::{ClockSample, ClockStatus};
-
-const LEADER_TRANSFER_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl Heartbeats {
     /// Returns how far `node`'s clock is ahead of the local clock, in milliseconds.
@@ -93,41 +88,6 @@ impl Heartbeats {
             }
             _ => {}
         }
-    }
-
-    /// Transfers leadership in the background if this node's clock is skewed or its certificate is invalid. It also
-    /// does so if this node's personal data store is impaired and the successor's is not, because the leader needs that
-    /// store to check names against watch lists.
-    pub(super) fn step_down_if_unfit(&self) {
-        let bad_clock_or_certificate =
-            matches!(*self.inner.clock_status.borrow(), ClockStatus::Off(_)) || self.has_invalid_certificate();
-        let unfit = bad_clock_or_certificate || !self.can_screen(self.inner.node);
-        if !unfit
-            || !self.inner.consensus.is_leader()
-            || self.inner.transferring_leadership.swap(true, Ordering::Relaxed)
-        {
-            return;
-        }
-        let heartbeats = self.clone();
-        tokio::spawn(async move {
-            let successor = heartbeats.best_successor().or_else(|| heartbeats.learner_successor());
-            let to = successor.filter(|node| {
-                heartbeats.may_lead(*node) && (bad_clock_or_certificate || heartbeats.can_screen(*node))
-            });
-            if let Some(to) = to {
-                let reason = if bad_clock_or_certificate {
-                    "whose clock is right and whose certificate is valid"
-                } else {
-                    "whose personal data store works"
-                };
-                tracing::warn!(%to, "leadership goes to a node {reason}");
-                let result = transfer_leadership(&heartbeats.inner.consensus, to, LEADER_TRANSFER_TIMEOUT).await;
-                if let Err(error) = result {
-                    tracing::warn!(%error, "leadership transfer failed");
-                }
-            }
-            heartbeats.inner.transferring_leadership.store(false, Ordering::Relaxed);
-        });
     }
 
     /// Builds a clock sample from the response to a heartbeat that was sent at `sent_at`.

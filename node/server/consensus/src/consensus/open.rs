@@ -76,6 +76,7 @@ pub(super) async fn open(settings: Settings, connector: Connector) -> Result<Con
         disk: Arc::clone(&settings.disk),
         blocking: settings.blocking,
         append_idle_timeout: settings.timing.election_max.max(Duration::from_secs(1)),
+        heartbeat_timeout: settings.timing.election_min,
     };
     let stop = CancellationToken::new();
     let tasks = TaskTracker::new();

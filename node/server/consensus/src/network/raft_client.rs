@@ -57,6 +57,10 @@ pub(crate) struct Network {
     /// How long an append may go without progress. Replaces openraft's own timeout, the heartbeat interval, which a
     /// slow fsync can exceed.
     pub(crate) append_idle_timeout: Duration,
+    /// How long a voter may take to answer a heartbeat. openraft's own timeout is the heartbeat interval, so on a link
+    /// with a longer round trip it would cancel every heartbeat. It sends no further heartbeat while one is unanswered,
+    /// so this must leave time for another before the follower starts an election.
+    pub(crate) heartbeat_timeout: Duration,
 }
 
 impl RaftNetworkFactory<TypeConfig> for Network {
@@ -173,8 +177,7 @@ impl NetStreamAppend<TypeConfig> for Peer {
         let standby = self.network.peers.is_standby(self.target);
         let idle_timeout = match self.append_class {
             TrafficClass::Control if standby => self.network.append_idle_timeout,
-            // openraft sends no further heartbeat while one is unanswered, so a long wait would let the follower start an election.
-            TrafficClass::Control => option.hard_ttl(),
+            TrafficClass::Control => option.hard_ttl().max(self.network.heartbeat_timeout),
             _ if standby => STANDBY_TIMEOUT,
             _ => option.soft_ttl().max(self.network.append_idle_timeout),
         };
