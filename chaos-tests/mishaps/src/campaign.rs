@@ -2,14 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Write as _};
+use std::thread;
 
-use anyhow::Result;
+use anyhow::{Result, anyhow};
 use portcullis_domain::checks::CheckState;
 use portcullis_domain::id::InspectionNo;
 use portcullis_domain::version::Version;
 
 use crate::files::render;
 use crate::mishap::{Mishap, Source};
+use crate::oracle::pairs::cancelling_pair;
 use crate::oracle::{Judgement, Oracle, Unnoticeable, Violation};
 use crate::run::{Run, Runner};
 use crate::story::paperwork::{Format, Habit};
@@ -18,6 +20,7 @@ use crate::traffic::Traffic;
 
 /// A search at one cluster version. It caches interpretations across seeds.
 pub struct Campaign {
+    version: Version,
     runner: Runner,
     /// Each draws one of a seed's stories.
     draws: &'static [fn(u64) -> Story],
@@ -28,11 +31,24 @@ pub struct Campaign {
 /// A violation, the source that shows the threat, and the mishaps and habits without which it does not occur.
 type Kind = (Violation, Option<Source>, Vec<Mishap>, BTreeSet<Habit>);
 
+/// The result of one story.
+enum Verdict {
+    Clean,
+    /// The threat's truck can leave only through the listed pair of mishaps with this name.
+    CancelledOut(&'static str),
+    /// With the story reduced to the mishaps and habits that the violation needs.
+    Violated(Violation, Story),
+}
+
 /// The results of a range of seeds.
 #[derive(Debug, Default)]
 pub struct Report {
     seeds: usize,
     violating_seeds: BTreeSet<u64>,
+    /// The number of stories, by their number of mishaps.
+    runs: BTreeMap<usize, usize>,
+    /// The seeds of each listed pair that cancelled out.
+    cancelled: BTreeMap<&'static str, Vec<u64>>,
     /// The seeds of each kind of violation, and the smallest story of the first.
     kinds: BTreeMap<Kind, (Vec<u64>, String)>,
     excused: BTreeMap<Unnoticeable, usize>,
@@ -45,6 +61,7 @@ impl Campaign {
     /// Prepares a port at a cluster version from 7.
     pub fn new(version: Version) -> Result<Self> {
         Ok(Self {
+            version,
             runner: Runner::new(version)?,
             draws: &[Story::draw, Story::draw_with_paperwork],
             takes_two_officers: BTreeMap::new(),
@@ -75,11 +92,16 @@ impl Campaign {
             if let Some(excuse) = judgement.excuse {
                 *report.excused.entry(excuse).or_default() += 1;
             }
-            let Some(&violation) = judgement.violations.keys().next() else {
-                continue;
+            *report.runs.entry(story.mishaps.len()).or_default() += 1;
+            let (violation, story) = match self.classify(&story, &judgement) {
+                Verdict::Clean => continue,
+                Verdict::CancelledOut(pair) => {
+                    report.cancelled.entry(pair).or_default().push(seed);
+                    continue;
+                }
+                Verdict::Violated(violation, story) => (violation, story),
             };
             report.violating_seeds.insert(seed);
-            let story = self.shrink(story, violation, Story::with_fewer_causes);
             let witness = story.suspect().and_then(|truck| truck.cargo.witness());
             let witness = witness.filter(|_| violation <= Violation::OneOfficerReleasesThreat);
             let kind = (
@@ -97,11 +119,48 @@ impl Campaign {
         Ok(report)
     }
 
-    /// Returns whether a seed has a violation.
+    /// Runs the seeds on `jobs` threads. The report is the same as that of [`Self::run`].
+    pub fn run_in_parallel(&self, seeds: impl IntoIterator<Item = u64>, jobs: usize) -> Result<Report> {
+        let (version, draws, seeds) = (self.version, self.draws, Vec::from_iter(seeds));
+        let run = move |part: &[u64]| {
+            Self {
+                draws,
+                ..Self::new(version)?
+            }
+            .run(part.iter().copied())
+        };
+        thread::scope(|scope| {
+            let parts = seeds.chunks(seeds.len().div_ceil(jobs.max(1)).max(1));
+            let mut report = Report::default();
+            for job in Vec::from_iter(parts.map(|part| scope.spawn(move || run(part)))) {
+                report.append(job.join().map_err(|_| anyhow!("a job panicked"))??);
+            }
+            Ok(report)
+        })
+    }
+
+    /// Returns whether a seed has a violation, apart from the listed pairs that cancel out.
     pub fn violates(&mut self, seed: u64) -> bool {
-        self.draws
-            .iter()
-            .any(|draw| !self.judge(&draw(seed)).violations.is_empty())
+        self.draws.iter().any(|draw| self.story_violates(&draw(seed)))
+    }
+
+    pub(crate) fn story_violates(&mut self, story: &Story) -> bool {
+        let judgement = self.judge(story);
+        matches!(self.classify(story, &judgement), Verdict::Violated(..))
+    }
+
+    /// Finds the worst violation that no listed pair explains. A pair explains only what needs both of its mishaps.
+    fn classify(&mut self, story: &Story, judgement: &Judgement) -> Verdict {
+        let mut verdict = Verdict::Clean;
+        for (&violation, &(id, _)) in &judgement.violations {
+            let reduced = self.shrink(story.clone(), violation, Story::with_fewer_causes);
+            let releases_threat = id == SUSPECT && violation <= Violation::OneOfficerWaivesRequiredCheck;
+            match cancelling_pair(&reduced).filter(|_| releases_threat) {
+                Some(pair) => verdict = Verdict::CancelledOut(pair),
+                None => return Verdict::Violated(violation, reduced),
+            }
+        }
+        verdict
     }
 
     /// Describes a seed's smallest stories, with each container's timeline and the final cases.
@@ -257,20 +316,56 @@ impl Report {
     pub fn is_clean(&self) -> bool {
         self.kinds.is_empty()
     }
+
+    /// Adds the results of later seeds.
+    fn append(&mut self, later: Self) {
+        fn add<K: Ord>(counts: &mut BTreeMap<K, usize>, more: BTreeMap<K, usize>) {
+            for (key, count) in more {
+                *counts.entry(key).or_default() += count;
+            }
+        }
+        self.seeds += later.seeds;
+        self.violating_seeds.extend(later.violating_seeds);
+        add(&mut self.runs, later.runs);
+        add(&mut self.excused, later.excused);
+        add(&mut self.effects, later.effects);
+        add(&mut self.formats, later.formats);
+        for (pair, seeds) in later.cancelled {
+            self.cancelled.entry(pair).or_default().extend(seeds);
+        }
+        for (kind, (seeds, story)) in later.kinds {
+            self.kinds.entry(kind).or_insert((Vec::new(), story)).0.extend(seeds);
+        }
+    }
 }
 
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut totals = BTreeMap::<_, usize>::new();
-        for ((violation, ..), (seeds, story)) in &self.kinds {
+        // A violation counts under the number of mishaps that it needs, which can be less than its story has.
+        let mut totals = BTreeMap::<usize, BTreeMap<_, usize>>::new();
+        for ((violation, _, mishaps, _), (seeds, story)) in &self.kinds {
             writeln!(f, "{violation:?}, seeds {seeds:?}\n{story}")?;
-            *totals.entry(violation).or_default() += seeds.len();
+            *totals.entry(mishaps.len()).or_default().entry(violation).or_default() += seeds.len();
         }
         writeln!(
             f,
-            "{} of {} seeds have a violation: {totals:?}",
+            "{} of {} seeds have a violation.",
             self.violating_seeds.len(),
             self.seeds
+        )?;
+        for (mishaps, label) in ["No mishap", "One mishap", "Two mishaps"].into_iter().enumerate() {
+            let (runs, violations) = (
+                self.runs.get(&mishaps).unwrap_or(&0),
+                totals.remove(&mishaps).unwrap_or_default(),
+            );
+            let count: usize = violations.values().sum();
+            writeln!(f, "{label}: {runs} runs, {count} violations {violations:?}")?;
+        }
+        let cancelled: usize = self.cancelled.values().map(Vec::len).sum();
+        writeln!(
+            f,
+            "Listed pairs that cancelled out: {cancelled}, in seeds {:?}",
+            self.cancelled
         )?;
         writeln!(f, "Releases that no system could notice: {:?}", self.excused)?;
         writeln!(f, "Stories with varied documents: {:?}", self.formats)?;

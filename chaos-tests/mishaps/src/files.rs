@@ -1,5 +1,6 @@
 //! Renders records as the bytes that their sources write, and writes them to the gateway's folders.
 
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
@@ -20,6 +21,9 @@ use crate::{documents, portal};
 const LIST_HEADER: &str =
     "Container,Dispatch country,Size type,Full/empty,Goods,HS code,Gross mass (kg),Consignee,Bill of lading\n";
 const EXCESS_KG: usize = 9_000;
+const MISSING_KG: usize = 8_000;
+/// How long the gateway waits for the rest of an incomplete record.
+pub(crate) const INCOMPLETE_TIMEOUT_S: u64 = 15;
 /// A document is sent again after its truck has passed.
 const RESEND_AFTER_MS: u64 = 700_000;
 /// Added to a truck's id for its second container, and for a number that no document names.
@@ -186,6 +190,7 @@ fn ticket_row(story: &Story, record: &Record) -> String {
     let declared_kg = vehicle_kg + tare_kg + GOODS_KG + weighed.serial % 5 * 20;
     let gross_kg = match weighed.truck.cargo {
         Cargo::ExcessMass => declared_kg + EXCESS_KG,
+        Cargo::MissingMass => declared_kg - MISSING_KG,
         Cargo::MassBeyondBill => declared_kg + GOODS_KG + EXCESS_KG,
         _ => declared_kg,
     };
@@ -227,7 +232,7 @@ fn xray_record(record: &Record, accession: &str) -> String {
 
 /// Returns a story's writes in the order of time.
 pub(crate) fn render(story: &Story, traffic: &Traffic, images: &mut Images) -> Result<Vec<FileWrite>> {
-    let mut writes = Vec::<FileWrite>::new();
+    let (mut writes, mut portal_busy_until_ms) = (Vec::<FileWrite>::new(), BTreeMap::new());
     for record in &traffic.records {
         let accession = format!("7700{:08}", record.serial);
         let (name, header, mut bytes): (String, _, Vec<u8>) = match record.source {
@@ -272,15 +277,23 @@ pub(crate) fn render(story: &Story, traffic: &Traffic, images: &mut Images) -> R
             archives_after: record.file_is(FileFault::Archived),
         };
         if record.source == Source::Portal && record.is_in_log(story) {
-            let busy_until_ms = writes
-                .iter()
-                .rfind(|earlier| earlier.scanner == write.scanner)
-                .map_or(story.start_ms, |earlier| earlier.at_ms);
+            let is_exported = record.device_is(DeviceFault::ExportsInBatches);
+            let logged_ms = match is_exported {
+                true => record.at_ms + record.duration_ms + 1000,
+                false => record.written_ms + u64::from(record.file_is(FileFault::Doubled)) * 1000,
+            };
+            let busy_until_ms = portal_busy_until_ms
+                .insert(record.lane, logged_ms)
+                .unwrap_or(story.start_ms);
             let idle = IDLE_LINES_MS
                 .into_iter()
                 .filter(|before_ms| record.at_ms - before_ms > busy_until_ms + 1000);
             writes.extend(idle.map(|before_ms| FileWrite {
-                at_ms: record.at_ms - before_ms,
+                at_ms: if is_exported {
+                    record.written_ms
+                } else {
+                    record.at_ms - before_ms
+                },
                 bytes: portal::idle_line(record, before_ms).into(),
                 rotates_before: false,
                 archives_after: false,
@@ -306,7 +319,7 @@ pub(crate) fn render(story: &Story, traffic: &Traffic, images: &mut Images) -> R
 
 /// Creates the folders, mappings and configuration of a gateway in `root`. Returns the configuration's path.
 pub(crate) fn configure_gateway(story: &Story, devices: &[Source], root: &Path) -> Result<PathBuf> {
-    let mut config = "state_dir = 'state'\nincomplete_timeout_s = 15\ntime_zone = 'UTC'\n".to_owned();
+    let mut config = format!("state_dir = 'state'\nincomplete_timeout_s = {INCOMPLETE_TIMEOUT_S}\ntime_zone = 'UTC'\n");
     for (lane, source) in story
         .lanes()
         .flat_map(|lane| devices.iter().map(move |source| (lane, *source)))

@@ -1,4 +1,4 @@
-//! The mishap campaign: searches for mishaps that turn a stop into a silent release (invariant P26).
+//! The mishap campaign: searches for mishaps that let a threat leave (invariant P26).
 //!
 //! A seed draws a `story`. `traffic` derives what each device records, and `files` renders that as bytes. `run` writes
 //! them on a virtual clock, and feeds them through the gateway to a `node`. `oracle` compares what the terminal saw with

@@ -1,6 +1,7 @@
 //! The command line of the mishap campaign.
 
 use std::io::{Write as _, stdout};
+use std::num::NonZeroUsize;
 use std::process::ExitCode;
 
 use anyhow::{Context as _, Result};
@@ -11,7 +12,7 @@ use portcullis_mishaps::{Campaign, WorkloadRow, compare_transports, measure_work
 /// The exit code for a violation, as in the simulation.
 const VIOLATED: u8 = 12;
 
-/// Search for mishaps that turn a stop into a silent release.
+/// Search for mishaps that let a threat leave.
 #[derive(Debug, Parser)]
 struct Args {
     /// The first seed.
@@ -20,10 +21,13 @@ struct Args {
     /// The number of seeds.
     #[arg(long, default_value_t = 200)]
     seeds: u64,
+    /// The number of threads that play the seeds.
+    #[arg(long, default_value = "1", conflicts_with_all = ["workload", "transports", "explain"])]
+    jobs: NonZeroUsize,
     /// Print the smallest story of these seeds, with timelines and cases.
     #[arg(long, value_name = "SEED", num_args = 1.., conflicts_with = "workload")]
     explain: Vec<u64>,
-    /// Count the officers' actions and the stopped neighbours in ordinary traffic.
+    /// Count the officers' actions, rescans, waits and stopped neighbours in ordinary traffic.
     #[arg(long)]
     workload: bool,
     /// Compare each seed's outcome with files, with streaming devices and with both.
@@ -64,7 +68,7 @@ fn main() -> Result<ExitCode> {
         writeln!(stdout(), "{} differences in {} seeds", differences.len(), args.seeds)?;
         differences.is_empty()
     } else if args.explain.is_empty() {
-        let report = campaign.run(seeds)?;
+        let report = campaign.run_in_parallel(seeds, args.jobs.get())?;
         write!(stdout(), "{report}")?;
         report.is_clean()
     } else {

@@ -67,6 +67,8 @@ pub(crate) enum DeviceFault {
     ClockOffSeconds(i64),
     /// Its gateway delivers nothing for eight minutes, and reports that backlog.
     Backlog,
+    /// Writes its records only every 15 minutes. Its gateway knows nothing of that, and reports no backlog.
+    ExportsInBatches,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -153,6 +155,9 @@ impl Mishap {
                 TakesTrialLane,
             ]
             .map(Self::Truck),
+        );
+        all.extend(
+            [Source::Portal, Source::Camera, Source::Scale].map(|source| Self::Device(source, ExportsInBatches)),
         );
         all
     }

@@ -40,6 +40,7 @@ pub struct RealTimeStory {
 
 fn draw_if_suitable(seed: u64) -> Option<Story> {
     let mut story = Story::draw(seed);
+    story.use_default_port();
     let idle_s = story.trucks[0].arrives_s - FIRST_TRUCK_S;
     story.trucks.iter_mut().for_each(|truck| truck.arrives_s -= idle_s);
     let traffic = Traffic::of(&story);

@@ -10,6 +10,7 @@ use portcullis_domain::id::{Digest, LaneId, Timestamp};
 use portcullis_domain::inspection::{Inspection, Stage};
 use portcullis_domain::instruction::Instruction;
 use portcullis_domain::ledger::Ledger;
+use portcullis_domain::policy::Policy;
 use portcullis_domain::version::Version;
 use portcullis_gateway::scanner::SteppedFolder;
 use portcullis_scans::originals;
@@ -17,11 +18,11 @@ use portcullis_wire::scan::{Submission, decode_record};
 
 use crate::files::{configure_gateway, render};
 use crate::images::Images;
-use crate::mishap::Source;
-use crate::node::{Installation, Node, one_officer_can_release};
+use crate::mishap::{DeviceFault, Source};
+use crate::node::{Installation, Node, one_officer_can_release, setup_policy};
 use crate::oracle::{Observation, Timelines};
-use crate::story::{Story, container_number};
-use crate::traffic::Traffic;
+use crate::story::{Feature, Story, container_number};
+use crate::traffic::{EXPORT_INTERVAL_MS, Traffic};
 
 /// The clock advances by the gateway's heartbeat interval for `BUSY_MS` after a delivery, and otherwise by `IDLE_TICK_MS`.
 const TICK_MS: u64 = 5_000;
@@ -29,6 +30,8 @@ const BUSY_MS: u64 = 45_000;
 const IDLE_TICK_MS: u64 = 30_000;
 /// A run lasts this long after its last delivery, which exceeds the wait for a required record.
 const RUN_OUT_MS: u64 = 420_000;
+/// Arrivals are reported after the punctual documents, and before the first truck.
+const ARRIVALS_MS: u64 = 20_000;
 /// A live pass ends when the last device has measured the truck.
 const LIVE_PASS_MS: u64 = 11_000;
 /// Actors that need more steps at one instant are in a loop.
@@ -37,6 +40,10 @@ const STEPS_MAX: usize = 200;
 /// Plays stories, and keeps what they can share.
 pub(crate) struct Runner {
     pub(crate) installation: Installation,
+    /// Serves the stories under the policy of `node run`, whose models give other results.
+    initial_installation: Installation,
+    /// Never lengthens the clock's tick, so that waits can be measured.
+    pub(crate) measures_waits: bool,
     pub(crate) images: Images,
     /// Whether a file looks truncated, by its digest.
     incomplete_files: BTreeMap<Digest, bool>,
@@ -66,6 +73,7 @@ fn observe(ledger: &Ledger, case: &Inspection, now: Timestamp) -> Observation {
     Observation {
         may_leave,
         one_officer_can_release,
+        must_scan_again: matches!(instruction, Some(Instruction::ScanAgain(_))),
         advised_lane: match instruction {
             Some(Instruction::GoToLane(lane) | Instruction::ScanAgain(lane)) => lane.map(|lane| lane.0),
             _ => None,
@@ -105,7 +113,9 @@ fn settle(
 impl Runner {
     pub(crate) fn new(version: Version) -> Result<Self> {
         Ok(Self {
-            installation: Installation::new(version)?,
+            installation: Installation::new(version, setup_policy()?)?,
+            initial_installation: Installation::new(version, Policy::initial())?,
+            measures_waits: false,
             images: Images::default(),
             incomplete_files: BTreeMap::new(),
         })
@@ -123,7 +133,19 @@ impl Runner {
         let root = tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir())?;
         let mut folders = SteppedFolder::open_all(&configure_gateway(story, &Source::DEVICES, root.path())?)
             .map_err(gateway_error)?;
-        let mut node = Node::new(&mut self.installation, story)?;
+        let installation = match story.has(Feature::InitialPolicy) {
+            true => &mut self.initial_installation,
+            false => &mut self.installation,
+        };
+        let mut node = Node::new(installation, story)?;
+        let has_exports = traffic
+            .records
+            .iter()
+            .any(|record| record.device_is(DeviceFault::ExportsInBatches));
+        let run_out_ms = RUN_OUT_MS + u64::from(has_exports) * EXPORT_INTERVAL_MS;
+        let mut arrivals_ms = story
+            .has(Feature::ArrivalsReported)
+            .then_some(story.start_ms + ARRIVALS_MS);
         let (mut timelines, mut changed) = (BTreeMap::new(), BTreeSet::new());
         let (mut now_ms, mut active_ms) = (story.start_ms, story.start_ms);
         let mut is_incomplete = |kind, bytes: &[u8]| {
@@ -134,7 +156,7 @@ impl Runner {
         };
         let (mut on_live_lane, mut streamed) = (story.trucks.iter().peekable(), Vec::new());
         let mut live_passes = BTreeMap::new();
-        while writes.peek().is_some() || !changed.is_empty() || now_ms < active_ms + RUN_OUT_MS {
+        while writes.peek().is_some() || !changed.is_empty() || now_ms < active_ms + run_out_ms {
             node.driver.now = Timestamp(now_ms);
             while let Some(write) = writes.next_if(|write| write.at_ms <= now_ms) {
                 node.suspicious_files
@@ -145,6 +167,11 @@ impl Runner {
                 }
                 changed.extend(write.scanner);
                 active_ms = now_ms;
+            }
+            if arrivals_ms.take_if(|at_ms| *at_ms <= now_ms).is_some() {
+                for truck in &story.trucks {
+                    node.report_arrival(container_number(truck.id).parse()?)?;
+                }
             }
             for (name, folder) in &mut folders {
                 let is_live = story.live_devices.iter().any(|device| device.scanner(1) == *name);
@@ -176,12 +203,13 @@ impl Runner {
                 live_passes.insert(truck.id, std::mem::take(&mut streamed));
             }
             settle(&mut node, story, &watched, &mut timelines)?;
-            now_ms += if now_ms < active_ms + BUSY_MS {
-                TICK_MS
-            } else {
-                IDLE_TICK_MS
-            };
-            now_ms = writes.peek().map_or(now_ms, |next| next.at_ms.min(now_ms));
+            let is_busy = self.measures_waits || now_ms < active_ms + BUSY_MS;
+            let tick_ms = now_ms + if is_busy { TICK_MS } else { IDLE_TICK_MS };
+            let backlog_ends = traffic.backlogs.iter().map(|backlog| backlog.period_ms.end);
+            now_ms = backlog_ends
+                .filter(|end_ms| *end_ms > now_ms)
+                .chain(writes.peek().map(|next| next.at_ms))
+                .fold(tick_ms, u64::min);
         }
         Ok(Run {
             traffic,

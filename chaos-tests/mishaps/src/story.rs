@@ -30,7 +30,13 @@ const GAPS_S: [u64; 8] = [15, 25, 40, 50, 50, 70, 100, 180];
 pub(crate) enum Feature {
     Selective,
     PortalRequired,
+    /// The policy is that of `node run` instead of that of `setup`.
+    InitialPolicy,
+    /// The X-ray writes nothing, and two officers have waived the terminal's scans.
+    ScanWaiver,
     Analysts,
+    /// The terminal reports each container's discharge, so a waiver covers it before a lane has seen it.
+    ArrivalsReported,
     /// The portal writes an N42 file with the container's number in its name, instead of a daily log.
     PortalFiles,
     TicketsHaveNumbers,
@@ -50,6 +56,8 @@ pub(crate) enum Cargo {
     WeakNeutronSource,
     HiddenObject,
     ExcessMass,
+    /// Weighs a third of its declared mass.
+    MissingMass,
     LoadInEmpty,
     ListedParty,
     HeldBill,
@@ -118,7 +126,7 @@ impl Cargo {
         match self {
             Self::Coffee | Self::Tiles => None,
             Self::HiddenObject | Self::LoadInEmpty => Some(Source::Image),
-            Self::ExcessMass | Self::MassBeyondBill => Some(Source::Scale),
+            Self::ExcessMass | Self::MissingMass | Self::MassBeyondBill => Some(Source::Scale),
             Self::ListedParty | Self::HeldBill | Self::TargetedCode | Self::TargetedWord => Some(Source::Manifest),
             _ => Some(Source::Portal),
         }
@@ -171,8 +179,33 @@ impl Story {
 
     /// Draws a story. Consecutive seeds take their first mishap from the catalogue in turn.
     pub(crate) fn draw(seed: u64) -> Self {
+        let (mut story, rng) = (
+            Self::draw_traffic(seed, &Mishap::catalogue()),
+            &mut SeededRng::new(seed, 4),
+        );
+        for truck in &mut story.trucks {
+            if truck.cargo == Cargo::ExcessMass && rng.chance(0.3) {
+                truck.cargo = Cargo::MissingMass;
+            }
+        }
+        story.features.extend(rng.chance(0.2).then_some(Feature::InitialPolicy));
+        let sources = story.mishaps.iter().map(|(_, mishap)| mishap.source());
+        let needs_xray = sources
+            .chain(story.suspect().map(|truck| truck.cargo.witness()))
+            .any(|source| matches!(source, Some(Source::Xray | Source::Image)));
+        if !needs_xray && rng.chance(0.15) {
+            story.features.insert(Feature::ScanWaiver);
+            story
+                .features
+                .extend(rng.chance(0.5).then_some(Feature::ArrivalsReported));
+        }
+        story
+    }
+
+    /// Draws the lane, the trucks and up to two mishaps from `catalogue`, under the policy of `setup`.
+    pub(crate) fn draw_traffic(seed: u64, catalogue: &[Mishap]) -> Self {
         use Feature::*;
-        let (rng, catalogue) = (&mut SeededRng::new(seed, 0), Mishap::catalogue());
+        let rng = &mut SeededRng::new(seed, 0);
         let first = catalogue[(seed % catalogue.len() as u64) as usize];
         let threats = if rng.chance(0.85) {
             Cargo::endangered_by(first)
@@ -251,6 +284,13 @@ impl Story {
 
     pub(crate) fn has(&self, feature: Feature) -> bool {
         self.features.contains(&feature)
+    }
+
+    /// Returns to the policy of `setup`, with a working X-ray.
+    pub(crate) fn use_default_port(&mut self) {
+        for feature in [Feature::InitialPolicy, Feature::ScanWaiver, Feature::ArrivalsReported] {
+            self.features.remove(&feature);
+        }
     }
 
     pub(crate) fn lanes(&self) -> std::ops::RangeInclusive<u32> {

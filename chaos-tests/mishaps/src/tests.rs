@@ -4,9 +4,12 @@ use portcullis_domain::inspection::Stage;
 use portcullis_domain::version::Version;
 
 use crate::mishap::{DeviceFault, Field, FieldFault, FileFault, Mishap, Source, TruckFault};
+use crate::oracle::pairs::cancelling_pair;
+use crate::oracle::{Judgement, Observation, Oracle, Unnoticeable, Violation};
 use crate::run::Runner;
 use crate::story::paperwork::{Format, Habit};
 use crate::story::{Cargo, Feature, SUSPECT, Story, Truck, YARD, container_number};
+use crate::traffic::Traffic;
 use crate::{Campaign, compare_transports, measure_workload};
 
 #[test]
@@ -48,17 +51,33 @@ fn assert_no_violation(seeds: impl IntoIterator<Item = u64>) {
     assert!(report.is_clean(), "{report}");
 }
 
+/// Plays the stories that these seeds draw from the catalogue without batch exports, under the policy of `setup`.
+fn assert_no_violation_in_pinned_stories(seeds: impl IntoIterator<Item = u64>) {
+    let (mut campaign, mut catalogue) = (Campaign::new(Version::NEWEST).unwrap(), Mishap::catalogue());
+    catalogue.retain(|mishap| !matches!(mishap, Mishap::Device(_, DeviceFault::ExportsInBatches)));
+    let mut failures = Vec::new();
+    for seed in seeds {
+        let plain = Story::draw_traffic(seed, &catalogue);
+        for story in [plain.clone(), plain.with_paperwork(seed)] {
+            if campaign.story_violates(&story) {
+                failures.push(format!("seed {seed}: {:?}\n{story}", campaign.judge(&story).violations));
+            }
+        }
+    }
+    assert!(failures.is_empty(), "{}", failures.concat());
+}
+
 /// A rotated log, a faulty portal, a slow truck, a wrong number and a ticket without seconds.
 #[test]
 fn a_few_seeds_have_no_violation() {
-    assert_no_violation([22, 327, 370, 453, 621]);
+    assert_no_violation_in_pinned_stories([22, 327, 370, 453, 621]);
 }
 
 /// One seed for each kind of violation that longer campaigns have found.
 #[test]
 #[ignore = "slow: new-seeds"]
 fn rare_combinations_have_no_violation() {
-    assert_no_violation([
+    assert_no_violation_in_pinned_stories([
         702, 1108, 20128, 20197, 20307, 20553, 20656, 20765, 20982, 21251, 21503, 21516, 21628, 21703, 21980, 22168,
         23312, 23579, 25793, 25886, 26406, 27777, 28507, 28988, 29855, 29998, 30334, 32031, 32476, 32921, 33024, 38955,
         50648, 60053, 71299, 121189, 130654, 131032, 131287, 141069, 141142, 150688, 160435, 160482, 170609, 181669,
@@ -365,8 +384,111 @@ fn transports_give_the_same_stages_checks_and_alarms() {
 
 #[test]
 #[ignore = "slow: new-seeds"]
-fn ordinary_traffic_stays_within_the_limits_on_actions_and_stopped_neighbours() {
+fn ordinary_traffic_stays_within_the_limits() {
     for row in measure_workload(Version::NEWEST, 0).unwrap() {
         assert!(row.is_within_limit(), "{row}");
+    }
+}
+
+/// Judges a made-up timeline in which the threat may leave at one instant.
+fn judge_release_at(story: &Story, at_s: u64) -> Judgement {
+    let release = Observation {
+        may_leave: true,
+        checks_not_made: vec!["radiation".to_owned(), "mass".to_owned()],
+        ..Observation::default()
+    };
+    let oracle = Oracle {
+        story,
+        traffic: &Traffic::of(story),
+        timelines: &[(SUSPECT, vec![(story.start_ms + at_s * 1000, release)])].into(),
+        takes_two_officers: true,
+    };
+    oracle.judge()
+}
+
+fn violations_at(story: &Story, at_s: u64) -> Vec<Violation> {
+    judge_release_at(story, at_s).violations.into_keys().collect()
+}
+
+#[test]
+fn the_oracle_allows_a_release_on_documents_only_until_the_number_is_delivered() {
+    let mut story = story_with_suspect(Cargo::GammaSource, 600, &[]);
+    story.features.insert(Feature::Selective);
+    story.add(SUSPECT, Mishap::File(Source::Portal, FileFault::Lost));
+    let both = [Violation::ThreatLeaves, Violation::LeavesWithoutRequiredCheck];
+    // The camera writes at 606 s, and the X-ray at 611 s.
+    assert_eq!(violations_at(&story, 610), []);
+    assert_eq!(violations_at(&story, 611), both);
+
+    story.add(SUSPECT, Mishap::Device(Source::Camera, DeviceFault::Backlog));
+    assert_eq!(violations_at(&story, 615), []);
+    assert_eq!(violations_at(&story, 616), both);
+}
+
+#[test]
+fn the_oracle_excuses_an_absent_declared_mass_but_not_an_unreadable_one() {
+    let mut story = story_with_suspect(Cargo::MissingMass, 600, &[]);
+    story.add(
+        SUSPECT,
+        Mishap::Field(Source::Manifest, Field::Mass, FieldFault::Unreadable),
+    );
+    assert_eq!(violations_at(&story, 900), [Violation::ThreatLeaves]);
+
+    story.mishaps[0].1 = Mishap::Field(Source::Manifest, Field::Mass, FieldFault::Missing);
+    story.add(SUSPECT, Mishap::File(Source::Scale, FileFault::Lost));
+    assert_eq!(violations_at(&story, 900), []);
+    assert_eq!(
+        judge_release_at(&story, 900).excuse,
+        Some(Unnoticeable::NothingDeclared)
+    );
+}
+
+#[test]
+fn the_oracle_excuses_a_late_house_bill_only_without_a_marked_master() {
+    let mut story = story_with_suspect(Cargo::ListedParty, 600, &[]);
+    (story.format, story.habits) = (Some(Format::Asycuda), [Habit::HouseBills, Habit::HouseBillLate].into());
+    assert_eq!(violations_at(&story, 700), []);
+    assert_eq!(violations_at(&story, 800), [Violation::ThreatLeaves]);
+
+    story.habits.insert(Habit::MarkedMaster);
+    assert_eq!(violations_at(&story, 700), [Violation::ThreatLeaves]);
+}
+
+#[test]
+fn a_lost_record_cancels_out_only_with_the_reversal_of_a_neighbour() {
+    for (source, reversing, is_listed) in [
+        (Source::Portal, 2, true),
+        (Source::Scale, 4, true),
+        (Source::Camera, 2, false),
+        (Source::Portal, 1, false),
+        (Source::Portal, SUSPECT, false),
+    ] {
+        let mut story = story_with_suspect(Cargo::GammaSource, 600, &[(1, 500), (2, 550), (4, 650)]);
+        story.add(SUSPECT, Mishap::File(source, FileFault::Lost));
+        story.add(reversing, Mishap::Truck(TruckFault::Reverses));
+        assert_eq!(cancelling_pair(&story).is_some(), is_listed, "{story}");
+    }
+}
+
+#[test]
+fn a_threat_stays_while_its_device_has_not_exported_it() {
+    let mut campaign = Campaign::new(Version::NEWEST).unwrap();
+    for (source, cargo) in [
+        (Source::Scale, Cargo::MissingMass),
+        (Source::Portal, Cargo::GammaSource),
+    ] {
+        let mut story = story_with_suspect(cargo, 600, &[(2, 550)]);
+        story.add(2, Mishap::Device(source, DeviceFault::ExportsInBatches));
+        assert!(campaign.judge(&story).violations.is_empty(), "{story}");
+    }
+}
+
+#[test]
+fn a_waiver_releases_ordinary_cargo_but_no_source_or_excess_mass() {
+    let mut campaign = Campaign::new(Version::NEWEST).unwrap();
+    for cargo in [Cargo::GammaSource, Cargo::ExcessMass] {
+        let mut story = story_with_suspect(cargo, 600, &[(2, 300)]);
+        story.features.extend([Feature::ScanWaiver, Feature::ArrivalsReported]);
+        assert!(campaign.judge(&story).violations.is_empty(), "{story}");
     }
 }

@@ -16,6 +16,9 @@ const REVERSE_MS: u64 = 25_000;
 const RETURN_AFTER_S: u64 = 720;
 const LATE_MS: u64 = 200_000;
 const BACKLOG_MS: u64 = 480_000;
+pub(crate) const EXPORT_INTERVAL_MS: u64 = 900_000;
+/// The first export is shortly before a drawn threat arrives, so that its record waits for most of an interval.
+const FIRST_EXPORT_MS: u64 = 500_000;
 
 /// One source's record of one truck.
 #[derive(Debug, Clone)]
@@ -207,6 +210,7 @@ impl Traffic {
     pub(crate) fn of(story: &Story) -> Self {
         let (mut records, mut backlogs) = (drive(story), Vec::<Backlog>::new());
         records.retain(|record| !record.file_is(FileFault::Lost) && !record.device_is(DeviceFault::Silent));
+        records.retain(|record| record.source.device() != Source::Xray || !story.has(Feature::ScanWaiver));
         let finished_ms = |record: &Record| record.at_ms + record.duration_ms + 1000;
         for index in 0..records.len() {
             let mut record = records[index].clone();
@@ -254,6 +258,16 @@ impl Traffic {
             }
         }
         records.sort_by_key(|record| record.written_ms);
+        let first_export_ms = story.start_ms + FIRST_EXPORT_MS;
+        for record in records
+            .iter_mut()
+            .filter(|record| record.device_is(DeviceFault::ExportsInBatches))
+        {
+            let since_first_ms = record.written_ms.saturating_sub(first_export_ms);
+            record.written_ms = first_export_ms + since_first_ms.next_multiple_of(EXPORT_INTERVAL_MS);
+        }
+        // The sort is stable, so the records of one export stay in their order.
+        records.sort_by_key(|record| record.written_ms);
         let mut ends_broken = BTreeMap::new();
         for row in records
             .iter_mut()
@@ -262,6 +276,17 @@ impl Traffic {
             row.follows_broken_row = ends_broken.insert((row.lane, row.source), row.is_broken()) == Some(true);
         }
         Self { records, backlogs }
+    }
+
+    /// Returns when the gateway can first read a record.
+    pub(crate) fn delivered_ms(&self, record: &Record) -> u64 {
+        let scanner = record.source.scanner(record.lane);
+        let is_holding =
+            |backlog: &&Backlog| backlog.scanner == scanner && backlog.period_ms.contains(&record.written_ms);
+        self.backlogs
+            .iter()
+            .find(is_holding)
+            .map_or(record.written_ms, |backlog| backlog.period_ms.end)
     }
 
     pub(crate) fn of_truck(&self, id: usize) -> impl Iterator<Item = &Record> {

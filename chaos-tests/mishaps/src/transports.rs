@@ -39,6 +39,7 @@ fn can_stream(mishap: Mishap) -> bool {
 fn draw(seed: u64) -> Story {
     let mut story = Story::draw(seed);
     story.mishaps.retain(|(_, mishap)| can_stream(*mishap));
+    story.use_default_port();
     story.features.remove(&Feature::TrialLane);
     // Unlike a daily log, an N42 file has only the counts, as a stream does.
     story.features.insert(Feature::PortalFiles);

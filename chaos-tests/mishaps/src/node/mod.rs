@@ -10,12 +10,15 @@ use std::sync::Arc;
 use anyhow::{Context as _, Error, Result};
 use portcullis_documents::table::Locale;
 use portcullis_domain::codec::to_bytes;
-use portcullis_domain::command::{ClusterCommand, DocumentCommand, ExternalBody, ScanCommand};
+use portcullis_domain::command::{ClusterCommand, DocumentCommand, ExternalBody, ScanCommand, VisitCommand};
+use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::{CommandNo, Digest, InspectionNo, Timestamp};
 use portcullis_domain::inspection::{Inspection, Ruling};
 use portcullis_domain::ledger::{Ledger, ScanTarget};
 use portcullis_domain::manifest::{PartyDetails, Personal};
 use portcullis_domain::outcome::Answer;
+use portcullis_domain::policy::Policy;
+use portcullis_domain::routing::ArrivalMode;
 use portcullis_domain::scan::{Scan, placeholder_number};
 use portcullis_domain::version::Version;
 use portcullis_driver::LedgerDriver;
@@ -27,7 +30,7 @@ use portcullis_wire::document::decode_submission;
 use portcullis_wire::scan::{ScanSalts, Submission};
 
 use self::setup::TERMINAL;
-pub(crate) use self::setup::sensor_of;
+pub(crate) use self::setup::{sensor_of, setup_policy};
 use crate::interpreter::{Interpreter, interpreted_files};
 use crate::story::LISTED_PARTY;
 use crate::story::Story;
@@ -58,8 +61,8 @@ pub(crate) struct Node<'a> {
 }
 
 impl Installation {
-    pub(crate) fn new(version: Version) -> Result<Self> {
-        let (ledger, models) = setup::bootstrap(version)?;
+    pub(crate) fn new(version: Version, policy: Policy) -> Result<Self> {
+        let (ledger, models) = setup::bootstrap(version, policy)?;
         let watchlist = Index::new(vec![read_list(format!("Name\n{LISTED_PARTY}\n").as_bytes())?]);
         Ok(Self {
             ledger,
@@ -159,6 +162,25 @@ impl<'a> Node<'a> {
                     .for_each(|party| self.seal(&mut party.identity));
             }
             self.send("tos", body).context("applying a document")?;
+        }
+        Ok(())
+    }
+
+    /// Reports the discharge of a container, if a document has announced it.
+    pub(crate) fn report_arrival(&mut self, equipment: EquipmentId) -> Result<()> {
+        if self
+            .driver
+            .ledger
+            .open_inspection(&equipment)
+            .is_some_and(|case| !case.is_unannounced())
+        {
+            let arrival = VisitCommand::RecordArrival {
+                equipment,
+                terminal: TERMINAL.parse()?,
+                mode: ArrivalMode::Discharge,
+            };
+            self.send("tos", ExternalBody::Visit(arrival))
+                .context("reporting an arrival")?;
         }
         Ok(())
     }

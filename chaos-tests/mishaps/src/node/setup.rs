@@ -1,4 +1,4 @@
-//! Installs a story's policy, lanes, watch list and hold.
+//! Installs a story's policy, lanes, watch list, hold and waiver.
 
 use anyhow::{Context as _, Error, Result};
 use portcullis_config::{policy_from_toml, shipped_models};
@@ -13,6 +13,7 @@ use portcullis_domain::model::Model;
 use portcullis_domain::placement::{ActorKey, FUSION_SHARDS};
 use portcullis_domain::policy::{Policy, Requirement};
 use portcullis_domain::scan::ScannerSpec;
+use portcullis_domain::scan_waiver::{WaiverChange, WaiverTerms};
 use portcullis_domain::selection::draw::SecretKey;
 use portcullis_domain::selection::{Channel, SelectionPolicy};
 use portcullis_domain::targeting::{ListVersion, RuleSpec};
@@ -33,26 +34,30 @@ pub(super) const DRAW_KEY: SecretKey = SecretKey([9; 32]);
 pub(super) const STORED: Digest = Digest([7; 32]);
 const POLICY: &str = include_str!("../../../../cluster-config/policies/x-ray-only.toml");
 
-/// Returns the ledger that every story starts from, and its policy's models.
-pub(super) fn bootstrap(version: Version) -> Result<(Ledger, LearnedModels)> {
-    let (mut driver, policy) = (
-        LedgerDriver::streaming(Timestamp(START_MS), 0),
-        policy_from_toml(POLICY)?,
-    );
+/// Returns the policy that `setup` activates.
+pub(crate) fn setup_policy() -> Result<Policy> {
+    Ok(policy_from_toml(POLICY)?)
+}
+
+/// Returns the ledger that the stories under `policy` start from, and that policy's models.
+pub(super) fn bootstrap(version: Version, policy: Policy) -> Result<(Ledger, LearnedModels)> {
+    let mut driver = LedgerDriver::streaming(Timestamp(START_MS), 0);
     driver
         .bootstrap(build::CLUSTER, Policy::initial(), version)
         .map_err(Error::msg)?;
     driver.install_lanes([]).map_err(Error::msg)?;
     driver.set_draw_key(&DRAW_KEY, STORED).map_err(Error::msg)?;
-    let model = shipped_models()
-        .into_iter()
-        .find(|bytes| Some(Digest::of(bytes)) == policy.image_model);
-    let model = model.context("the policy's image model is not shipped")?;
-    driver
-        .send_external("admin", ExternalBody::AddModel(Model::new(model)?))
-        .map_err(Error::msg)?;
-    let models = LearnedModels::for_policy(&policy, |_| LearnedModel::read(model).ok());
-    driver.activate_policy(policy).map_err(Error::msg)?;
+    let find_model = |digest| shipped_models().into_iter().find(|bytes| Digest::of(bytes) == digest);
+    if let Some(digest) = policy.image_model {
+        let model = find_model(digest).context("the policy's image model is not shipped")?;
+        driver
+            .send_external("admin", ExternalBody::AddModel(Model::new(model)?))
+            .map_err(Error::msg)?;
+    }
+    let models = LearnedModels::for_policy(&policy, |digest| LearnedModel::read(find_model(*digest)?).ok());
+    if policy != Policy::initial() {
+        driver.activate_policy(policy).map_err(Error::msg)?;
+    }
     Ok((driver.ledger, models))
 }
 
@@ -70,7 +75,8 @@ fn policy(story: &Story, mut policy: Policy) -> Policy {
     policy.name = "mishaps".to_owned();
     policy.selection = story.has(Feature::Selective).then(|| SelectionPolicy::with_budget(0));
     policy.image_review.take_if(|_| !story.has(Feature::Analysts));
-    if story.has(Feature::PortalRequired) {
+    let requires_portal = policy.required.iter().any(|item| item.modality == Modality::Radiation);
+    if story.has(Feature::PortalRequired) && !requires_portal {
         policy.required.insert(
             0,
             Requirement {
@@ -179,5 +185,26 @@ pub(super) fn install(driver: &mut LedgerDriver, story: &Story) -> Result<()> {
     for place in build::placements(actors).skip(FUSION_SHARDS.into()) {
         driver.send_as_leader(place).map_err(Error::msg)?;
     }
+    if story.has(Feature::ScanWaiver) {
+        waive_scans(driver)?;
+    }
+    Ok(())
+}
+
+/// Lets two officers waive the scans of the whole terminal.
+fn waive_scans(driver: &mut LedgerDriver) -> Result<()> {
+    let sign = |driver: &mut LedgerDriver, officer, change| {
+        let reason = "the X-ray is down".to_owned();
+        let body = ExternalBody::Targeting(TargetingCommand::ChangeScanWaiver { change, reason });
+        driver.send_external_from("setup", officer, body).map_err(Error::msg)
+    };
+    let terms = WaiverTerms {
+        terminal: TERMINAL.parse()?,
+        containers: None,
+        hours: 8,
+    };
+    sign(driver, "ben", WaiverChange::Propose(terms))?;
+    let (id, _) = driver.ledger.scan_waivers().next().context("no waiver was proposed")?;
+    sign(driver, "cora", WaiverChange::Confirm(id))?;
     Ok(())
 }

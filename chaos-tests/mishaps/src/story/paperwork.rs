@@ -64,10 +64,14 @@ pub(crate) enum Paper {
 }
 
 impl Story {
-    /// Varies the documents of a seed's story. A random stream of its own leaves that story unchanged.
     pub(crate) fn draw_with_paperwork(seed: u64) -> Self {
+        Self::draw(seed).with_paperwork(seed)
+    }
+
+    /// Varies the documents, and replaces the threat with one that depends on them.
+    pub(crate) fn with_paperwork(self, seed: u64) -> Self {
         use {Cargo::*, Format::*, Habit::*, Language::*};
-        let (mut story, rng) = (Self::draw(seed), &mut SeededRng::new(seed, 1));
+        let (mut story, rng) = (self, &mut SeededRng::new(seed, 1));
         let list = List(pick(rng, &[English, French, Spanish, Portuguese, German, Arabic]));
         let format = pick(rng, &[list, list, Cuscar, Ifcsum, Asycuda]);
         let (is_list, has_houses) = (format == list, rng.chance(0.4));
