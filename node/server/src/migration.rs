@@ -14,7 +14,9 @@ use portcullis_domain::id::{BootId, NodeId};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::version::Version;
 use portcullis_wire::audience::Audience;
-use portcullis_wire::upgrade::{LIST_UNPASSED_COMMAND, RULE_CHANGES, encode_unpassed_releases};
+use portcullis_wire::upgrade::{
+    LIST_UNPASSED_COMMAND, MAKE_OPTIONAL_COMMAND, RULE_CHANGES, encode_newly_due_devices, encode_unpassed_releases,
+};
 use tokio_util::sync::CancellationToken;
 
 use crate::actor_ports::command_without_timestamp;
@@ -122,13 +124,22 @@ fn is_migrated(ledger: &Ledger) -> bool {
     matches!(actor, Some(Actor::External { principal, .. }) if principal.as_str() == PRINCIPAL)
 }
 
-/// Logs what `cluster upgrade finish` would have printed: the new rules, and the releases that predate them.
+/// Logs what `cluster upgrade finish` would have printed: the new rules, the devices that become due, and the releases
+/// that predate the rules.
 fn log_changes(ledger: &Ledger) {
     tracing::warn!(
         version = ledger.version(),
         changes = RULE_CHANGES.join(" "),
         "the cluster was upgraded"
     );
+    for due in encode_newly_due_devices(ledger) {
+        tracing::warn!(
+            lane = due.lane,
+            devices = due.devices.join(", "),
+            make_optional = MAKE_OPTIONAL_COMMAND,
+            "devices that the policy did not require are now due"
+        );
+    }
     let (count, releases) = encode_unpassed_releases(ledger, Audience::Customs);
     if count > 0 {
         tracing::warn!(

@@ -257,6 +257,15 @@ impl LaneService for Tap {
         LaneServiceClient::new(self.node.clone()).close_lane(request).await
     }
 
+    async fn change_device_duty(
+        &self,
+        request: Request<pb::ChangeDeviceDutyRequest>,
+    ) -> Result<Response<pb::ChangeDeviceDutyResponse>, Status> {
+        LaneServiceClient::new(self.node.clone())
+            .change_device_duty(request)
+            .await
+    }
+
     async fn list_lanes(
         &self,
         request: Request<pb::ListLanesRequest>,

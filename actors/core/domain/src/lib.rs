@@ -54,4 +54,4 @@ pub use screening::{
     instruction, policy, privacy, radiation_alarm, report, rescan, retention, rollout, ruling, scan_waiver, scans,
     schedule, search, selection, sharing, targeting, visit,
 };
-pub use sensing::{barrier, evidence, gas, lane, model, reading, scan};
+pub use sensing::{barrier, device_duty, evidence, gas, lane, model, reading, scan};

@@ -168,6 +168,7 @@ impl Audience {
             | E::PhotoAdded { .. }
             | E::DrawKeySet { .. }
             | E::ScanWaiverChanged { .. }
+            | E::DeviceDutyChanged { .. }
             | E::WebhookChanged { .. }
             | E::WebhooksAdvanced { .. }
             | E::InstallationStored { .. }

@@ -68,6 +68,7 @@ pub fn encode_lane(lane: &Lane, placement: Option<&Placement>, queued: u32, char
         observe_only: false,
         absent: Vec::new(),
         scanners: Vec::new(),
+        duties: Vec::new(),
     }
 }
 

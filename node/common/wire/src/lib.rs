@@ -21,6 +21,7 @@ pub mod cluster;
 pub mod context;
 pub mod detail;
 pub mod device;
+pub mod device_duty;
 pub mod document;
 pub mod drift;
 pub mod drill;

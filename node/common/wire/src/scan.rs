@@ -175,7 +175,7 @@ pub(crate) fn encode_definition(
     }
 }
 
-/// Encodes a scanner as of `now`. Leaves `state` unspecified, because computing it requires the ledger.
+/// Encodes a scanner as of `now`. Leaves `state` and `duty` unset, because computing them requires the ledger.
 pub fn encode_scanner(scanner: &Scanner, now: Timestamp) -> pb::list_scanners_response::Scanner {
     let installed = scanner
         .lane()
@@ -190,6 +190,7 @@ pub fn encode_scanner(scanner: &Scanner, now: Timestamp) -> pb::list_scanners_re
         quiet: scanner.is_inactive(now),
         scans_last_day: scanner.scan_count(Timestamp(now.0.saturating_sub(DAY_MS)), now.plus_millis(1)),
         state: pb::ScannerState::Unspecified.into(),
+        duty: None,
         sensors: encode_sensors(&scanner.sensors()),
     }
 }

@@ -1,6 +1,7 @@
 //! Encodes the progress of a cluster upgrade for operators.
 
 use portcullis_domain::checks::{Check, CheckState};
+use portcullis_domain::device_duty::MeasuringDevice;
 use portcullis_domain::id::{InspectionNo, NodeId};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::ledger::{Ledger, UpgradeBlocker};
@@ -10,8 +11,9 @@ use portcullis_proto::v1 as pb;
 use crate::audience::Audience;
 
 /// What the newest cluster version changes for an office. `docs/upgrading.md` has the same facts.
-pub const RULE_CHANGES: [&str; 4] = [
+pub const RULE_CHANGES: [&str; 5] = [
     "A failed check needs an officer, under every policy.",
+    "Each measuring device of a lane is due: a container that it misses is scanned again.",
     "A load that the beam did not penetrate is released by two people.",
     "Laden cargo waits for its manifest, unless the office receives none. That is assumed if the policy has no \
      [selection] and no recent visit has declared goods. To change it: portcullis cluster set-office --manifests yes|no",
@@ -19,7 +21,26 @@ pub const RULE_CHANGES: [&str; 4] = [
 ];
 /// The command that lists all releases with a check that failed or was not made.
 pub const LIST_UNPASSED_COMMAND: &str = "portcullis inspection ls --unpassed-checks --limit 0";
+/// The command that makes a device optional.
+pub const MAKE_OPTIONAL_COMMAND: &str = "portcullis lane optional DEVICE --reason TEXT";
 const UNPASSED_RELEASES_MAX: usize = 20;
+
+/// Encodes each lane's devices that are due although the active policy does not require all of their sensors. Omits the
+/// lanes without any.
+pub fn encode_newly_due_devices(ledger: &Ledger) -> Vec<pb::NewlyDueDevices> {
+    let is_newly_due = |device: &MeasuringDevice| {
+        let is_required = |sensor: &_| ledger.policy_requires_sensor(*sensor);
+        ledger.is_device_due(&device.id) && (device.sensors.is_empty() || !device.sensors.iter().all(is_required))
+    };
+    let lanes = ledger.lanes().map(|(lane, _)| {
+        let devices = ledger.measuring_devices(lane).filter(is_newly_due);
+        pb::NewlyDueDevices {
+            lane: lane.0,
+            devices: devices.map(|device| device.id.to_string()).collect(),
+        }
+    });
+    lanes.filter(|lane| !lane.devices.is_empty()).collect()
+}
 
 /// Counts the released containers in the port with a check that failed or was not made, and encodes the first ones.
 /// Only customs may read checks, so any other audience gets the count alone.

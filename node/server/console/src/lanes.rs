@@ -1,5 +1,6 @@
 //! The lanes page: a live table with the status, queue, devices and node of each lane.
 
+mod duties;
 mod hosts;
 mod missed_checks;
 
@@ -12,6 +13,7 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::device::Kind;
 use portcullis_proto::v1::rollout_service_client::RolloutServiceClient;
 
+pub(crate) use self::duties::{DUTY_PATH, change_duty};
 pub(crate) use self::hosts::request_kill;
 use self::missed_checks::MissedChecks;
 use crate::api_client::ApiClient;
@@ -187,6 +189,7 @@ async fn overview(api: &ApiClient, frame: &Frame) -> Result<Markup, tonic::Statu
                 (board.missed_checks.note())
             }
         }
+        (duties::section(frame, &listed.lanes))
     })
 }
 

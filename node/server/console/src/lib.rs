@@ -145,6 +145,7 @@ pub fn router(backend: Backend) -> Router {
         .route("/live/today", get(today::live))
         .route("/lanes", get(lanes::page))
         .route("/lanes/{lane}/{what}", post(lanes::apply_lane_action))
+        .route(lanes::DUTY_PATH, post(lanes::change_duty))
         .route("/live/lanes", get(lanes::live))
         .route("/queue", get(queue::page))
         .route("/live/queue", get(queue::live))

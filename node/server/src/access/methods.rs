@@ -11,6 +11,7 @@ use portcullis_domain::command::{
     ExternalBody, ImageReviewCommand, RecoveryCommand, RolloutCommand, ScanCommand, TargetingCommand, VisitCommand,
     WebhookCommand,
 };
+use portcullis_domain::device_duty::DutyChange;
 use portcullis_domain::job::{JobChange, JobKind};
 use portcullis_domain::sharing::ChangeKind;
 use portcullis_domain::targeting::Action;
@@ -105,6 +106,8 @@ pub(crate) const SCAN_SUBMITTERS: &[Role] = &[Device, Operator];
 /// Roles that practise on cleared scans.
 pub(crate) const TRAINEES: &[Role] = &[Officer, SeniorOfficer, Auditor, Analyst, Role::ImageAnalyst];
 const OPERATOR_ROLES: &[Role] = &[Operator, Administrator];
+/// Roles that make a device optional or due: those that change the policy or the scanners.
+const DEVICE_DUTY_SETTERS: &[Role] = &[Operator, Analyst, Administrator];
 const ALARM_RESPONDERS: &[Role] = &[Operator, Officer, SeniorOfficer];
 const MODEL_TRAINERS: &[Role] = &[Analyst, Administrator];
 
@@ -247,6 +250,11 @@ pub const METHODS: &[(&str, Callers)] = &[
     ("JobService/SetBackupSchedule", Callers::Roles(&[Role::Worker])),
     ("JobService/UpdateJob", Callers::Roles(&[Role::Worker])),
     ("LaneService/Attach", Callers::Devices),
+    // `callers_for_command` divides the actions among these roles.
+    (
+        "LaneService/ChangeDeviceDuty",
+        Callers::Roles(&[Officer, SeniorOfficer, Operator, Analyst, Administrator]),
+    ),
     ("LaneService/CloseLane", Callers::Roles(OPERATOR_ROLES)),
     ("LaneService/DefineLane", Callers::Roles(OPERATOR_ROLES)),
     ("LaneService/ListLanes", Callers::Roles(READERS)),
@@ -739,6 +747,12 @@ pub(crate) fn callers_for_command(body: &ExternalBody) -> Callers {
             TargetingCommand::PlaceHold { .. } => return Callers::Roles(agency_roles(Agency::Customs)),
             TargetingCommand::OrderScans { .. } => "UploadService/OrderScans",
             TargetingCommand::ChangeScanWaiver { .. } => return Callers::Roles(OFFICER_ROLES),
+            TargetingCommand::ChangeDeviceDuty { change, .. } => match change {
+                DutyChange::MakeOptional | DutyChange::MakeDue => return Callers::Roles(DEVICE_DUTY_SETTERS),
+                DutyChange::ProposeWaiver { .. } | DutyChange::ConfirmWaiver(_) | DutyChange::EndWaiver => {
+                    return Callers::Roles(OFFICER_ROLES);
+                }
+            },
             TargetingCommand::Refer { .. } => "ExaminationService/ReferInspection",
             TargetingCommand::Approve { action, .. } => match action {
                 Action::Waive { .. } => "TargetingService/WaiveSelection",
@@ -882,6 +896,19 @@ mod tests {
         );
         let customs = ExternalBody::Targeting(TargetingCommand::PlaceHold { equipment, note });
         assert_eq!(callers_for_command(&customs), Callers::Roles(OFFICER_ROLES));
+    }
+
+    #[test]
+    fn one_officer_cannot_make_a_device_optional_and_an_operator_cannot_waive_it() {
+        let callers = |change| {
+            let (device, reason) = ("north".parse().unwrap(), String::new());
+            let command = TargetingCommand::ChangeDeviceDuty { device, change, reason };
+            callers_for_command(&ExternalBody::Targeting(command))
+        };
+        let setters = Callers::Roles(&[Operator, Analyst, Administrator]);
+        assert_eq!(callers(DutyChange::MakeOptional), setters);
+        let proposal = DutyChange::ProposeWaiver { hours: 1 };
+        assert_eq!(callers(proposal), Callers::Roles(OFFICER_ROLES));
     }
 
     #[test]

@@ -11,6 +11,7 @@ use portcullis_domain::inspection::Stage;
 use portcullis_domain::placement::ActorKey;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::lane_service_server::LaneService;
+use portcullis_wire::device_duty::{decode_change_device_duty, encode_lane_duties};
 use tonic::{Request, Response, Status, Streaming};
 
 use super::{GrpcServices, LedgerRead, RpcContext};
@@ -78,6 +79,16 @@ impl LaneService for GrpcServices {
         }))
     }
 
+    async fn change_device_duty(
+        &self,
+        request: Request<pb::ChangeDeviceDutyRequest>,
+    ) -> Result<Response<pb::ChangeDeviceDutyResponse>, Status> {
+        let applied = self.core.write_request(request, decode_change_device_duty).await?;
+        Ok(Response::new(pb::ChangeDeviceDutyResponse {
+            applied: Some(portcullis_wire::write::encode_applied(&applied)),
+        }))
+    }
+
     async fn list_lanes(
         &self,
         request: Request<pb::ListLanesRequest>,
@@ -117,6 +128,7 @@ impl LaneService for GrpcServices {
                 encoded.scanned = self.lane_stats.scanned_count(id, now);
                 encoded.observe_only = ledger.is_observe_only(id);
                 encoded.scanners = portcullis_wire::scan::encode_lane_scanners(ledger, id, now);
+                encoded.duties = encode_lane_duties(ledger, id, now, reader.audience());
                 encoded
             })
             .collect();

@@ -20,7 +20,7 @@ use portcullis_proto::v1::cluster_service_client::ClusterServiceClient;
 use portcullis_wire::context::decode_context;
 use portcullis_wire::invalid::{InvalidField, positive};
 use portcullis_wire::status;
-use portcullis_wire::upgrade::encode_unpassed_releases;
+use portcullis_wire::upgrade::{encode_newly_due_devices, encode_unpassed_releases};
 use tokio::time::{Instant, timeout_at};
 use tonic::transport::Channel;
 use tonic::{Request, Response, Status};
@@ -354,6 +354,7 @@ impl MembershipManager {
             cluster_version: version.number(),
             unpassed_release_count,
             unpassed_releases,
+            newly_due: encode_newly_due_devices(&view.ledger),
         }))
     }
 

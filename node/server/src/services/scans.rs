@@ -23,6 +23,7 @@ use portcullis_domain::ledger::{Ledger, Scope};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::scan_service_server::ScanService;
 use portcullis_scans::originals::Originals;
+use portcullis_wire::device_duty::encode_duty;
 use portcullis_wire::scan::{decode_define_scanner, decode_remove_scanner, encode_scanner, encode_scanner_health};
 use portcullis_wire::status;
 use portcullis_wire::write::encode_applied;
@@ -176,8 +177,9 @@ impl ScanService for GrpcServices {
         };
         let visible = ledger.scanners().filter(|scanner| is_visible(&scanner.spec.terminal));
         let now = self.core.now(ledger);
-        let encode = |scanner| pb::list_scanners_response::Scanner {
+        let encode = |scanner: &portcullis_domain::ledger::Scanner| pb::list_scanners_response::Scanner {
             state: encode_scanner_health(ledger, scanner, now).into(),
+            duty: encode_duty(ledger, &scanner.spec.id, &scanner.sensors(), now, reader.audience()),
             ..encode_scanner(scanner, now)
         };
         Ok(Response::new(pb::ListScannersResponse {

@@ -301,6 +301,16 @@ pub(crate) fn fault_label(state: v1::ScannerState) -> Option<&'static str> {
     }
 }
 
+/// Returns whether a device is due, optional or waived.
+pub(crate) fn duty_label(duty: &v1::DeviceDuty, layout: Layout) -> String {
+    match duty.waived_until_ms {
+        Some(until) => format!("waived until {}", layout.format_time(until)),
+        None if duty.optional && duty.required_by_policy => "optional, but required by the policy".to_owned(),
+        None if duty.optional => "optional".to_owned(),
+        None => "due".to_owned(),
+    }
+}
+
 async fn fetch_full_inspection(cluster: &Cluster, text: &str) -> Result<v1::Inspection, Failure> {
     let request = v1::GetInspectionRequest {
         view: v1::InspectionView::Full.into(),
@@ -331,6 +341,7 @@ fn render_scanners(response: &v1::ListScannersResponse, layout: Layout) -> Strin
             if definition.public_key.is_empty() { "no" } else { "yes" }.to_owned(),
             or_dash(definition.lane.map(|lane| LaneId(lane).to_string())),
             or_dash((!sensors.is_empty()).then(|| sensors.join(", "))),
+            or_dash(scanner.duty.as_ref().map(|duty| duty_label(duty, layout))),
         ]
     };
     let columns = [
@@ -343,6 +354,7 @@ fn render_scanners(response: &v1::ListScannersResponse, layout: Layout) -> Strin
         Column::extra("SIGNED"),
         Column::main("LANE"),
         Column::extra("KIND"),
+        Column::main("DUTY"),
     ];
     let table = layout.table(&columns, response.scanners.iter().map(row).collect());
     let mut states = response.scanners.iter().map(|scanner| scanner.state());

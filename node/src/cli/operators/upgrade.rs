@@ -3,7 +3,7 @@
 use clap::Subcommand;
 use portcullis_domain::version::Version;
 use portcullis_proto::v1;
-use portcullis_wire::upgrade::{LIST_UNPASSED_COMMAND, RULE_CHANGES};
+use portcullis_wire::upgrade::{LIST_UNPASSED_COMMAND, MAKE_OPTIONAL_COMMAND, RULE_CHANGES};
 use serde_json::json;
 
 use crate::cli::common::request::{RequestOptions, build_context, print_receipt_with_details, to_proto_context};
@@ -175,12 +175,29 @@ async fn finish(cluster: &Cluster, output: &mut Output, options: &RequestOptions
     let fields = json!({
         "cluster_version": version,
         "changes": changes,
+        "newly_due": Vec::from_iter(finished.newly_due.iter().map(|lane| to_json("NewlyDueDevices", lane))),
         "unpassed_release_count": finished.unpassed_release_count,
         "unpassed_releases": Vec::from_iter(releases.map(|release| to_json("UnpassedRelease", release))),
     });
     print_receipt_with_details(output, finished.applied, &context, fields, &message, |layout| {
-        layout.section("From now on", |layout| layout.bullets(&changes)) + &render_unpassed_releases(&finished, layout)
+        layout.section("From now on", |layout| layout.bullets(&changes))
+            + &render_newly_due(&finished.newly_due, layout)
+            + &render_unpassed_releases(&finished, layout)
     })
+}
+
+fn render_newly_due(lanes: &[v1::NewlyDueDevices], layout: Layout) -> String {
+    if lanes.is_empty() {
+        return String::new();
+    }
+    let describe = |due: &v1::NewlyDueDevices| format!("lane-{}: {}", due.lane, due.devices.join(", "));
+    layout.section(
+        "Devices that are now due, although the policy did not require them",
+        |layout| {
+            let list = layout.bullets(&Vec::from_iter(lanes.iter().map(describe)));
+            format!("{list}\nTo make one optional: {MAKE_OPTIONAL_COMMAND}")
+        },
+    )
 }
 
 fn render_unpassed_releases(finished: &v1::FinishUpgradeResponse, layout: Layout) -> String {
@@ -236,6 +253,20 @@ mod tests {
 
     fn render(status: &v1::GetStatusResponse) -> String {
         render_status(status, status.upgrade.as_ref().unwrap(), Layout::unbounded())
+    }
+
+    #[test]
+    fn renders_the_devices_that_become_due_with_the_way_out() {
+        assert_eq!(render_newly_due(&[], Layout::unbounded()), "");
+        let lane = v1::NewlyDueDevices {
+            lane: 3,
+            devices: vec!["scale".to_owned(), "camera".to_owned()],
+        };
+        let text = render_newly_due(&[lane], Layout::unbounded());
+        assert!(
+            text.contains("lane-3: scale, camera") && text.contains(MAKE_OPTIONAL_COMMAND),
+            "{text}"
+        );
     }
 
     #[test]

@@ -298,6 +298,9 @@ impl History {
                 let value = lane_mode(*observe_only);
                 (detail!("report-labelled", label = lane_id(lane), value), reason)
             }
+            Event::DeviceDutyChanged {
+                device, change, reason, ..
+            } => (verbatim(format!("{device}: {}", change.as_str())), reason),
             Event::RuleAdded { rule, spec } => (detail!("report-labelled", label = rule, value = spec.name), ""),
             Event::RuleRetired { rule, reason } => (verbatim(rule), reason),
             Event::ListRemoved { name, reason } => (verbatim(name), reason),

@@ -697,6 +697,7 @@ report-keyword-rollout-started = rollout started
 report-keyword-rollout-requirements-set = rollout requirements set
 report-keyword-lane-defined = lane defined
 report-keyword-lane-removed = lane removed
+report-keyword-device-duty-changed = device duty changed
 report-keyword-lane-mode-set = lane mode set
 report-keyword-rule-added = rule added
 report-keyword-rule-retired = rule retired

@@ -164,6 +164,7 @@ rules! {
     V8 WaiversCoverOneDevice "A waiver covers only the X-ray and only containers that have arrived. An order or an unassigned alarm ends its release.",
     V8 ExitsAreRetracted "An officer can retract an exit that was recorded by mistake.",
     V8 PortalsProveSensitivity "Records carry their portal's background. A raised background, silent neutron detectors or a short pass is a fault.",
+    V8 DevicesAreDue "Each measuring device of a lane is due, unless the office made it optional or two officers waived it.",
 }
 
 impl Version {

@@ -123,6 +123,10 @@ impl Ledger {
             ExternalBody::Targeting(TargetingCommand::ChangeScanWaiver { change, .. }) => {
                 [self.waiver_terms(change).map(|terms| &terms.terminal), None]
             }
+            ExternalBody::Targeting(TargetingCommand::ChangeDeviceDuty { device, .. }) => {
+                let lane = self.measuring_device(device).map(|device| device.lane);
+                [lane.and_then(lane_terminal), None]
+            }
             ExternalBody::Visit(VisitCommand::RetractExit { inspection, .. }) => {
                 [self.terminal_of_exit(*inspection), None]
             }

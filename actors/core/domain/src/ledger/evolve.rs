@@ -56,7 +56,7 @@ impl Ledger {
         );
         match event {
             events_in!(Cluster) => self.evolve_cluster(position, actor, event),
-            events_in!(Lane) => self.evolve_lane(position, event),
+            events_in!(Lane) => self.evolve_lane(position, &actor, event),
             events_in!(Policy) => self.evolve_policy(position, actor, event),
             events_in!(Visit) => self.evolve_visit(position, actor, event),
             events_in!(Movement) => self.evolve_movement(position, &actor, event),

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::base::id::{EntryNo, InspectionNo, LaneId, PassNo, Principal, Timestamp};
+use crate::base::id::{DeviceId, EntryNo, InspectionNo, LaneId, PassNo, Principal, Timestamp};
 use crate::base::refusal::Refusal;
 use crate::base::version::Rule;
 use crate::freight::declarations::declares_goods;
@@ -33,6 +33,12 @@ impl Ledger {
     /// Returns whether a case is seized without an authorized removal, so that its exit would raise an alarm.
     pub fn awaits_removal_order(&self, case: &Inspection) -> bool {
         self.is_rule_active(Rule::RemovalsAreAuthorized) && self.awaits_removal_order_ungated(case)
+    }
+
+    /// Returns whether a measuring device is due at log time: it is neither optional nor waived. `device` is a live
+    /// sensor, a scanner, or one of [`Scanner::devices`]. The policy may require a sensor although its device is not due.
+    pub fn is_device_due(&self, device: &DeviceId) -> bool {
+        self.is_rule_active(Rule::DevicesAreDue) && self.is_device_due_ungated(device)
     }
 
     /// Returns the ground of a scan that the budget granted with this probability.

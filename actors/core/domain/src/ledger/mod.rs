@@ -17,6 +17,7 @@ mod casework;
 mod checks;
 mod cluster;
 mod column_choices;
+mod device_duties;
 mod digest_map;
 mod documents;
 mod drift;

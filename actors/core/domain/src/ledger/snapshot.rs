@@ -263,6 +263,9 @@ impl Ledger {
         if self.is_rule_active(Rule::WaiversCoverOneDevice) {
             self.scan_waivers.interruptions.put(out.part("targeting"));
         }
+        if self.is_rule_active(Rule::DevicesAreDue) {
+            self.device_duties.put(out.part("other"));
+        }
     }
 }
 
@@ -358,6 +361,7 @@ impl Canonical for Ledger {
             scan_waivers: Default::default(),
             scan_orders: Default::default(),
             undeclared_exits: Default::default(),
+            device_duties: OrdMap::new(),
         };
         if version.is_some() != (ledger.version > Version::V1.number()) {
             let detail = format!("a snapshot of version {} does not have this format", ledger.version);
@@ -515,6 +519,9 @@ impl Canonical for Ledger {
         }
         if ledger.is_rule_active(Rule::WaiversCoverOneDevice) {
             ledger.scan_waivers.interruptions = Canonical::take(reader)?;
+        }
+        if ledger.is_rule_active(Rule::DevicesAreDue) {
+            ledger.device_duties = Canonical::take(reader)?;
         }
         ledger.agency_holds.rebuild_bill_index();
         ledger.restore_pinned_responses();

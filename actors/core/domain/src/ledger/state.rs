@@ -140,6 +140,8 @@ pub struct Ledger {
     /// Empty before cluster version 7.
     pub(super) scan_orders: super::targeting::ScanOrders,
     pub(super) undeclared_exits: super::rollout::UndeclaredExits,
+    /// A device without an entry is due. Empty before cluster version 8.
+    pub(super) device_duties: OrdMap<DeviceId, crate::sensing::device_duty::DeviceDuty>,
 }
 
 impl Ledger {

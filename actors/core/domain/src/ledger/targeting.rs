@@ -183,6 +183,7 @@ impl Ledger {
             T::SetSafetyInstruction(text) => self.set_safety_instruction(text),
             T::Reject { request, reason } => self.reject_request(by, request, reason),
             T::ChangeScanWaiver { change, reason } => self.change_scan_waiver(by, change, reason),
+            T::ChangeDeviceDuty { device, change, reason } => self.change_device_duty(by, device, change, reason),
             T::Sharing(change) => self.change_sharing(change),
         }
     }

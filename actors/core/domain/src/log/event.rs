@@ -55,6 +55,7 @@ use crate::screening::selection::{Controls, Hold, Selection};
 use crate::screening::sharing;
 use crate::screening::targeting::{Action, ListVersion, RuleSpec};
 use crate::screening::visit::{Cause, Closure, Collector, NqrStatus, Stop, StopKey};
+use crate::sensing::device_duty::DutyChange;
 use crate::sensing::evidence::{Evidence, Modality};
 use crate::sensing::lane::LaneSpec;
 use crate::sensing::scan::{Analysis, PassTiming, Scan, ScannerSpec};
@@ -211,6 +212,17 @@ events! {
         62 => LaneRemoved as "lane_removed" about [lane] {
             /// The lane.
             lane: LaneId,
+        },
+        /// A measuring device was made optional or due, or its waiver was proposed, confirmed or ended.
+        122 => DeviceDutyChanged as "device_duty_changed" about [lane] {
+            /// The device's lane.
+            lane: LaneId,
+            /// An installed scanner, or a sensor of a live lane.
+            device: DeviceId,
+            /// The action.
+            change: DutyChange,
+            /// The stated reason.
+            reason: String,
         },
     }
 

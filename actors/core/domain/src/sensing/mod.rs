@@ -2,6 +2,7 @@
 
 pub mod barrier;
 pub(crate) mod custom;
+pub mod device_duty;
 pub(crate) mod device_mark;
 pub(crate) mod device_reason;
 pub mod evidence;

@@ -4,6 +4,7 @@
 mod air;
 mod column_choices;
 mod condition;
+mod device_duties;
 mod documents;
 mod drift;
 mod equipment;

@@ -3,6 +3,7 @@
 use portcullis_domain::event::{Event, events_outside};
 use portcullis_proto::v1::event::{self as pb_event, Details};
 
+use crate::device_duty::encode_duty_change;
 use crate::lane::encode_lane_spec;
 
 /// Encodes an event of the `Lane` area. Returns `None` for other events.
@@ -19,6 +20,15 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             reason: reason.clone(),
         }),
         Event::LaneRemoved { lane } => Details::LaneRemoved(pb_event::LaneRemoved { lane: lane.0 }),
+        Event::DeviceDutyChanged {
+            lane,
+            device,
+            change,
+            reason,
+        } => Details::DeviceDutyChanged(pb_event::DeviceDutyChanged {
+            lane: lane.0,
+            change: Some(encode_duty_change(device, *change, reason)),
+        }),
         events_outside!(Lane) => return None,
     })
 }

@@ -72,6 +72,7 @@ impl Reader {
         match event {
             // This event lists all inspections of a document, including those at other terminals.
             E::DocumentStored(_) if self.terminals.is_some() => withheld_placeholder(&encoded),
+            E::DeviceDutyChanged { .. } => withheld_placeholder(&encoded),
             E::Founded { .. } | E::LaneModeSet { .. } => without_details(encoded),
             E::AlarmRaised { alarm, .. }
             | E::AlarmCleared { alarm }

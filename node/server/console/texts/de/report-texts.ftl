@@ -696,6 +696,7 @@ detail-report-keyword-rollout-started = Einführung begonnen
 detail-report-keyword-rollout-requirements-set = Voraussetzungen der Einführung geändert
 detail-report-keyword-lane-defined = Spur festgelegt
 detail-report-keyword-lane-removed = Spur entfernt
+detail-report-keyword-device-duty-changed = Verbindlichkeit eines Geräts geändert
 detail-report-keyword-lane-mode-set = Betriebsart der Spur geändert
 detail-report-keyword-rule-added = Auswahlregel angelegt
 detail-report-keyword-rule-retired = Auswahlregel beendet

@@ -157,6 +157,7 @@ event-personal_data_erased = Personenbezogene Daten gelöscht
 event-legal_hold_set = Löschsperre geändert
 event-privacy_retention_set = Löschfristen geändert
 event-clearance_changed = Freigabestatus geändert
+event-device_duty_changed = Gerät von Spur { $about } optional oder verbindlich gemacht, oder Verzicht geändert
 event-lane_mode_set = Betriebsart von Spur { $about } geändert
 event-observed = Auf einer Beobachtungsspur durchleuchtet
 event-policy_proposed = Richtlinie vorgeschlagen

@@ -119,6 +119,7 @@ event-personal_data_erased = Personal data erased
 event-legal_hold_set = Legal hold changed
 event-privacy_retention_set = Retention of personal data changed
 event-clearance_changed = Clearance changed
+event-device_duty_changed = Device of lane { $about } made optional or due, or its waiver changed
 event-lane_mode_set = Mode of lane { $about } changed
 event-observed = Scanned on an observe-only lane
 event-policy_proposed = Policy proposed

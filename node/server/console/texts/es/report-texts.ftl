@@ -687,6 +687,7 @@ detail-report-keyword-rollout-started = despliegue iniciado
 detail-report-keyword-rollout-requirements-set = requisitos de despliegue fijados
 detail-report-keyword-lane-defined = carril definido
 detail-report-keyword-lane-removed = carril eliminado
+detail-report-keyword-device-duty-changed = exigencia de un dispositivo modificada
 detail-report-keyword-lane-mode-set = modo del carril fijado
 detail-report-keyword-rule-added = regla añadida
 detail-report-keyword-rule-retired = regla retirada

@@ -118,6 +118,7 @@ event-personal_data_erased = Datos personales borrados
 event-legal_hold_set = Orden de conservación modificada
 event-privacy_retention_set = Conservación de datos personales modificada
 event-clearance_changed = Situación aduanera modificada
+event-device_duty_changed = Dispositivo del carril { $about } hecho opcional o exigido, o su dispensa modificada
 event-lane_mode_set = Modo del carril { $about } modificado
 event-observed = Escaneado en un carril de solo observación
 event-policy_proposed = Política propuesta

@@ -687,6 +687,7 @@ detail-report-keyword-rollout-started = déploiement commencé
 detail-report-keyword-rollout-requirements-set = conditions d’activation définies
 detail-report-keyword-lane-defined = voie définie
 detail-report-keyword-lane-removed = voie supprimée
+detail-report-keyword-device-duty-changed = exigence d’un appareil modifiée
 detail-report-keyword-lane-mode-set = mode de la voie défini
 detail-report-keyword-rule-added = règle ajoutée
 detail-report-keyword-rule-retired = règle retirée

@@ -117,6 +117,7 @@ event-personal_data_erased = Données personnelles effacées
 event-legal_hold_set = Conservation légale modifiée
 event-privacy_retention_set = Durée de conservation des données personnelles modifiée
 event-clearance_changed = Habilitation modifiée
+event-device_duty_changed = Appareil de la voie { $about } rendu facultatif ou exigé, ou sa dispense modifiée
 event-lane_mode_set = Mode de la voie { $about } modifié
 event-observed = Scanné sur une voie en observation seule
 event-policy_proposed = Politique proposée

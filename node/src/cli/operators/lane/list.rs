@@ -3,7 +3,7 @@
 use portcullis_proto::v1;
 
 use crate::cli::common::words;
-use crate::cli::integrators::scanner::fault_label;
+use crate::cli::integrators::scanner::{duty_label, fault_label};
 use crate::cli::json::to_json;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
@@ -73,7 +73,28 @@ fn render(lanes: &[v1::Lane], layout: Layout) -> String {
             devices.collect::<Vec<_>>().join(", "),
         ]
     });
-    layout.table(&COLUMNS, rows.collect())
+    let table = layout.table(&COLUMNS, rows.collect());
+    let duties = lanes.iter().flat_map(|lane| &lane.duties);
+    let notes = Vec::from_iter(duties.filter_map(|duty| duty_note(duty, layout)));
+    match layout.is_csv() || notes.is_empty() {
+        true => table,
+        false => format!("{}\n\n{}", table.trim_end(), layout.bullets(&notes)),
+    }
+}
+
+/// Describes a device that is optional or waived, or whose waiver awaits a second officer.
+fn duty_note(duty: &v1::DeviceDuty, layout: Layout) -> Option<String> {
+    let state = format!("{} is {}", duty.device, duty_label(duty, layout));
+    match &duty.proposal {
+        Some(proposal) => Some(format!(
+            "{state}; {} proposes waiver {} until {}: {}",
+            proposal.proposed_by,
+            proposal.waiver,
+            layout.format_time(proposal.until_ms),
+            proposal.reason
+        )),
+        None => (duty.optional || duty.waived_until_ms.is_some()).then_some(state),
+    }
 }
 
 /// Returns the device's kind, flagged if the device is absent or drifting.

@@ -5,9 +5,11 @@
 //! | `mod` | subcommand definitions; opening, closing and removing lanes |
 //! | `list` | `ls` |
 //! | `define` | `show`, `define`, `set-device` and `remove-device` |
+//! | `duty` | making devices optional or due, and waiving them |
 
 mod add;
 mod define;
+mod duty;
 mod list;
 
 use std::path::PathBuf;
@@ -130,6 +132,9 @@ Example:
     /// End observe-only mode, so the lane releases and holds containers. Observed containers still in the port go to
     /// review.
     Enforce(ModeArgs),
+    /// Optional and waived devices.
+    #[command(flatten)]
+    Duty(duty::DutyCommand),
     /// Replay a recorded portal pass or X-ray image of a container on an open lane.
     ///
     /// The command acts as the lane's radiation portal, its X-ray scanner, or both: it signs the recorded samples and sends them as the
@@ -178,6 +183,7 @@ pub(crate) async fn run(cluster: &Cluster, output: &mut Output, command: LaneCom
         }
         LaneCommand::Observe(args) => set_mode(cluster, output, args, true).await,
         LaneCommand::Enforce(args) => set_mode(cluster, output, args, false).await,
+        LaneCommand::Duty(command) => duty::run(cluster, output, command).await,
         LaneCommand::Replay(args) => Box::pin(replay::replay(cluster, output, args)).await,
     }
 }

@@ -157,6 +157,7 @@ impl Ledger {
                     self.invalidate_logins_after_restore();
                 }
                 self.jobs.on_restore(position.at);
+                self.end_device_waivers();
                 self.suspend_mail_after_restore(position);
                 if self.is_rule_active(Rule::WebhooksAreDelivered) {
                     self.suspend_webhooks_after_restore(position, former);

@@ -4,12 +4,12 @@ use crate::base::id::{InspectionNo, LaneId};
 use crate::base::version::Rule;
 use crate::cluster::placement::ActorKey;
 use crate::ledger::Ledger;
-use crate::log::event::{Event, events_outside};
+use crate::log::event::{Actor, Event, events_outside};
 use crate::log::transitions::LogPosition;
 use crate::sensing::lane::Lane;
 
 impl Ledger {
-    pub(super) fn evolve_lane(&mut self, position: LogPosition, event: Event) {
+    pub(super) fn evolve_lane(&mut self, position: LogPosition, actor: &Actor, event: Event) {
         let LogPosition { entry, .. } = position;
         match event {
             Event::LaneDefined { spec } => {
@@ -36,6 +36,7 @@ impl Ledger {
                 };
                 self.lanes.insert(id, lane);
                 self.prune_charts();
+                self.prune_device_duties();
             }
             Event::LaneOpened { lane } => {
                 self.update_lane(position, lane, |lane| lane.open = true);
@@ -67,7 +68,11 @@ impl Ledger {
                     placement.live = false;
                 }
                 self.prune_charts();
+                self.prune_device_duties();
             }
+            Event::DeviceDutyChanged {
+                device, change, reason, ..
+            } => self.evolve_device_duty(entry, actor, device, change, reason),
             events_outside!(Lane) => {}
         }
     }

@@ -571,6 +571,13 @@ fn targeting_command(event: &Event) -> Option<TargetingCommand> {
             change: change.clone(),
             reason: reason.clone(),
         },
+        Event::DeviceDutyChanged {
+            device, change, reason, ..
+        } => TargetingCommand::ChangeDeviceDuty {
+            device: device.clone(),
+            change: *change,
+            reason: reason.clone(),
+        },
         Event::RuleAdded { spec, .. } => TargetingCommand::AddRule(Arc::clone(spec)),
         Event::HoldPlaced { equipment, note, .. } => TargetingCommand::PlaceHold {
             equipment: equipment.clone(),

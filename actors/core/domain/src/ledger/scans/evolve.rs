@@ -42,6 +42,7 @@ impl Ledger {
                 self.recheck_deferred_rescans();
                 let lane = self.scanner(scanner).and_then(Scanner::lane);
                 self.scans.remove_scanner(scanner);
+                self.prune_device_duties();
                 self.alarms.remove(&AlarmKey::Scanner(scanner.clone()));
                 if self.is_rule_active(Rule::ScannersBelongToLanes) {
                     self.schedule_lane_check(lane);

@@ -100,7 +100,7 @@ impl CommandBody {
                 ..
             }) => Version::V7,
             Self::External(ExternalCommand {
-                body: E::Targeting(TargetingCommand::SetManifests { .. }),
+                body: E::Targeting(TargetingCommand::SetManifests { .. } | TargetingCommand::ChangeDeviceDuty { .. }),
                 ..
             }) => Version::V8,
             Self::External(ExternalCommand {

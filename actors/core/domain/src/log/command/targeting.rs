@@ -154,6 +154,15 @@ pub enum TargetingCommand {
         /// If false, containers do not wait for their goods.
         received: bool,
     },
+    /// Makes a measuring device optional or due, or proposes, confirms or ends its waiver. Needs cluster version 8.
+    ChangeDeviceDuty {
+        /// An installed scanner, or a sensor of a live lane.
+        device: crate::base::id::DeviceId,
+        /// The action.
+        change: crate::sensing::device_duty::DutyChange,
+        /// The stated reason.
+        reason: String,
+    },
     /// Orders scans of containers, announced or not. Needs cluster version 7.
     OrderScans {
         /// The containers.
@@ -182,6 +191,7 @@ canonical!(enum TargetingCommand {
     20 => Reject { request, reason },
     31 => SetOfficeName(name),
     35 => SetManifests { received },
+    36 => ChangeDeviceDuty { device, change, reason },
     30 => OrderScans { containers, confirmed },
     21 => ChangeScanWaiver { change, reason },
     48 => Sharing(change),
@@ -216,6 +226,7 @@ impl TargetingCommand {
             | Self::RemoveList { .. }
             | Self::Reject { .. }
             | Self::ChangeScanWaiver { .. }
+            | Self::ChangeDeviceDuty { .. }
             | Self::Refer { .. }
             | Self::OrderScans { .. }
             | Self::SetLegalHold { .. }
