@@ -92,6 +92,7 @@ pub(crate) enum LaneCommandTag {
     RecordEvidence,
     Abort,
     OpenVisit,
+    Align,
     RecordPass(RecordKey),
 }
 
@@ -229,6 +230,8 @@ impl ActorBehaviour for LaneActor {
             LaneCommandTag::OpenVisit | LaneCommandTag::RecordPass(_) => {
                 info!(%refusal, "a record or visit was refused")
             }
+            // The local replica is about to show the newer record, and wakes the lane.
+            LaneCommandTag::Align => return Ok(()),
             LaneCommandTag::Abort => {
                 // The pass or call-up may already be over. Let the local replica catch up before retrying.
                 self.next_abort_at = Instant::now() + COMMAND_RETRY_DELAY;

@@ -1,5 +1,5 @@
 //! Interprets records, the files that the lane's standalone scanners deliver for each scan. A record is either queued
-//! in the lane's inbox, or lacks a container number and must be matched (*joined*) to a container.
+//! in the lane's inbox, or the lane's alignment has credited it to a container, to which it is then *joined*.
 //!
 //! The ledger stores both kinds of records, so a new lane actor resumes where its predecessor stopped.
 
@@ -19,7 +19,7 @@ use super::{LaneActor, LaneCommandTag, LaneMessage};
 use crate::analysis_jobs::{AnalysisJobs, run_guarded};
 use crate::services::BlobError;
 
-/// Joins are polled because they can become due without a ledger change, and finding them is expensive.
+/// Alignments are polled, because they become due as time passes and heartbeats arrive.
 const JOIN_POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// After this many attempts, which take at least 15 minutes, an inbox record is marked unreadable. That raises an
 /// alarm.
@@ -55,11 +55,15 @@ impl LaneActor {
         if let Some(equipment) = ledger.visit_to_open(self.id) {
             self.open_visit(equipment.clone());
         }
-        let should_poll_joins = self.records.jobs.has_capacity() && self.records.next_join_poll <= Instant::now();
-        if should_poll_joins {
+        let should_poll = self.records.next_join_poll <= Instant::now();
+        if should_poll {
             self.records.next_join_poll = Instant::now() + JOIN_POLL_INTERVAL;
         }
-        let joins = should_poll_joins.then(|| ledger.joins_due(self.id, self.context.now()));
+        if should_poll || ledger.has_unaligned_record(self.id) {
+            self.align_records(ledger);
+        }
+        let should_join = self.records.jobs.has_capacity() && (should_poll || ledger.aligns_records());
+        let joins = should_join.then(|| ledger.joins_due(self.id, self.context.now()));
         let mut tasks = ledger.records_to_interpret(self.id).chain(joins.into_iter().flatten());
         while self.records.jobs.has_capacity()
             && let Some(task) = tasks.next()
@@ -72,6 +76,18 @@ impl LaneActor {
                     LaneMessage::RecordInterpreted(Box::new(RecordTaskResult { task, result }))
                 });
             }
+        }
+    }
+
+    /// Proposes the lane's next alignment, unless a command in flight would make it outdated.
+    fn align_records(&mut self, ledger: &Ledger) {
+        let changes_records =
+            |tag: &LaneCommandTag| matches!(tag, LaneCommandTag::Align | LaneCommandTag::RecordPass(_));
+        if self.context.commands.pending().any(changes_records) {
+            return;
+        }
+        if let Some(command) = ledger.alignment_due(self.id, self.context.now()) {
+            self.context.submit(command, LaneCommandTag::Align);
         }
     }
 

@@ -5,12 +5,13 @@ use std::time::Duration;
 
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::command::{ExternalBody, ScanCommand};
+use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::{Digest, InspectionNo};
 use portcullis_domain::inspection::Stage;
 use portcullis_domain::lane::{DeviceKind, LaneSpec};
 use portcullis_domain::message::ToDevice;
 use portcullis_domain::placement::ActorKey;
-use portcullis_domain::scan::{ImageSetup, Origin, SCANNER_SENSORS, Scan, ScannerSpec};
+use portcullis_domain::scan::{ImageSetup, Origin, Scan, ScannerSpec};
 use tokio::time::sleep;
 
 use super::harness::*;
@@ -35,7 +36,7 @@ async fn receive_record(cluster: &TestCluster) -> InspectionNo {
             quiet_ms: 0,
         },
         lane: Some(LANE),
-        sensors: SCANNER_SENSORS.to_vec(),
+        sensors: vec![Modality::Radiation, Modality::Weighbridge, Modality::Ocr],
         offset_ms: None,
         window_ms: None,
     }));

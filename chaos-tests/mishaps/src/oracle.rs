@@ -254,21 +254,22 @@ impl Oracle<'_> {
     /// Returns when the gateway must have sent a record. It waits for the rest of one that is incomplete.
     fn sent_ms(&self, record: &Record) -> u64 {
         let is_its_image = |other: &Record| other.is_whole_image() && other.written_ms <= record.written_ms;
-        let is_incomplete =
-            record.is_broken() || (record.source == Source::Xray && !self.pass_of(record).any(is_its_image));
+        // A portal's file that does not parse looks as if it were still being written.
+        let is_unparsed = [Field::Counts, Field::Background]
+            .map(|field| record.fault(field))
+            .contains(&Some(Unreadable));
+        let is_incomplete = record.is_broken()
+            || is_unparsed
+            || (record.source == Source::Xray && !self.pass_of(record).any(is_its_image));
         self.traffic.delivered_ms(record) + SETTLING_MS + u64::from(is_incomplete) * INCOMPLETE_TIMEOUT_S * 1000
     }
 
-    /// Returns when the cluster must know that a container is on the enforcing lane, for its first or second pass.
-    fn pass_seen_ms(&self, truck: &Truck, is_return: bool) -> u64 {
+    /// Returns when the cluster must know that a container is on the enforcing lane.
+    fn first_seen_ms(&self, truck: &Truck) -> u64 {
         self.enforced_records(truck)
-            .filter(|record| record.is_return == is_return && self.names_container(record))
+            .filter(|record| self.names_container(record))
             .map(|record| self.sent_ms(record))
             .fold(NEVER, u64::min)
-    }
-
-    fn first_seen_ms(&self, truck: &Truck) -> u64 {
-        self.pass_seen_ms(truck, false).min(self.pass_seen_ms(truck, true))
     }
 
     /// Returns when a record and everything needed to attribute it must have been judged.
@@ -452,13 +453,7 @@ impl Oracle<'_> {
         }
         for record in self.enforced_records(truck).filter(|record| record.source == witness) {
             if let Fate::Hidden(excuse) = self.measurement_fate(record) {
-                // A second pass makes the devices due again.
-                let end_ms = if record.is_return {
-                    NEVER
-                } else {
-                    self.pass_seen_ms(truck, true)
-                };
-                allowances.push((record.written_ms..end_ms, Some(excuse)));
+                allowances.push((record.written_ms..NEVER, Some(excuse)));
             }
         }
         allowances

@@ -17,10 +17,7 @@ use crate::node::one_officer_can_release;
 use crate::run::{Run, Runner};
 use crate::story::{Cargo, Feature, Story, Truck, container_number};
 
-/// 200 trucks pass in shifts with the same ids, which share their images.
-const SHIFTS: usize = 10;
-const TRUCKS_PER_SHIFT: usize = 20;
-const TRUCKS: usize = SHIFTS * TRUCKS_PER_SHIFT;
+const TRUCKS: usize = 200;
 
 /// The measurements on 200 containers in one scenario.
 #[derive(Debug)]
@@ -43,6 +40,8 @@ type Variation = fn(usize, &mut Truck) -> Option<Mishap>;
 #[derive(Debug, Clone, Copy)]
 struct Scenario {
     name: &'static str,
+    /// Each starts with a new lane. Shifts have the same truck ids, and so share their images.
+    shifts: usize,
     /// Waits are measured only without one.
     has_analyst: bool,
     vary: Variation,
@@ -59,6 +58,7 @@ struct Scenario {
 
 const FAULTLESS: Scenario = Scenario {
     name: "faultless lanes",
+    shifts: 10,
     has_analyst: false,
     vary: |_, _| None,
     lost_records: 0,
@@ -127,11 +127,15 @@ const SCENARIOS: [Scenario; 11] = [
         rescan_limit: Some(10),
         ..FAULTLESS
     },
-    with_device_fault(
-        "the weighbridge exports every 15 minutes",
-        Source::Scale,
-        ExportsInBatches,
-    ),
+    // A lane learns the period from the first exports, which would be half of a short shift.
+    Scenario {
+        shifts: 1,
+        ..with_device_fault(
+            "the weighbridge exports every 15 minutes",
+            Source::Scale,
+            ExportsInBatches,
+        )
+    },
     with_device_fault("the portal's clock is 40 s slow", Source::Portal, ClockOffSeconds(-40)),
     with_device_fault("the portal's clock is 40 s fast", Source::Portal, ClockOffSeconds(40)),
     with_device_fault(
@@ -183,9 +187,9 @@ impl Scenario {
                 self.device_fault
                     .map(|(source, fault)| (0, Mishap::Device(source, fault))),
             );
-            for id in 0..TRUCKS_PER_SHIFT {
+            for id in 0..TRUCKS / self.shifts {
                 arrives_s += gap_s(&mut rng);
-                let (mut truck, position) = (Truck::compliant(id, arrives_s), shift * TRUCKS_PER_SHIFT + id);
+                let (mut truck, position) = (Truck::compliant(id, arrives_s), shift * TRUCKS / self.shifts + id);
                 story
                     .mishaps
                     .extend((self.vary)(position, &mut truck).map(|mishap| (id, mishap)));
@@ -197,15 +201,15 @@ impl Scenario {
             }
             story
         };
-        (0..SHIFTS).map(draw_shift).collect()
+        (0..self.shifts).map(draw_shift).collect()
     }
 }
 
 /// Plays 200 containers for each scenario, under the shipped X-ray policy.
 pub fn measure_workload(version: Version, seed: u64) -> Result<Vec<WorkloadRow>> {
     let (mut runner, mut rows) = (Runner::new(version)?, Vec::new());
-    let watched = Vec::from_iter(0..TRUCKS_PER_SHIFT);
     for scenario in SCENARIOS {
+        let watched = Vec::from_iter(0..TRUCKS / scenario.shifts);
         let mut row = WorkloadRow {
             scenario,
             count: 0,

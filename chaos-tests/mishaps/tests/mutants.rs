@@ -5,7 +5,7 @@ use portcullis_domain::version::Version;
 use portcullis_mishaps::Campaign;
 
 /// Seeds that have caught a mutant. After a change to the stories, find new ones with `--mutant`.
-const SEEDS: [u64; 8] = [16, 99, 327, 370, 375, 566, 1776, 3456];
+const SEEDS: [u64; 6] = [9, 137, 188, 208, 330, 714];
 
 #[test]
 #[ignore = "slow: new-seeds"]

@@ -106,7 +106,7 @@ pub(super) fn check(log: &DecodedLog, replayed: &LogReplay) -> Violations {
                 .case
                 .compute_verdict(conclusion.rule, policy, evidence, leaf.at, drifting_charts);
         // Gaps come from the lane's devices, not from fusion. The log's replay derives them again.
-        recomputed.gaps.clone_from(&verdict.gaps);
+        recomputed.set_conclusion_gaps(verdict.gaps.clone());
         if to_bytes(&recomputed) != to_bytes(verdict) {
             violations.add(format!(
                 "entry {entry} records {} for {inspection} with {:?}; deriving it again gives {} with {:?}",

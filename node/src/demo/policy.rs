@@ -2,10 +2,12 @@
 
 use portcullis_client::call;
 use portcullis_config::all_detectors_policy;
+use portcullis_domain::device_duty::DutyChange;
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::image_review::ImageReviewPolicy;
 use portcullis_domain::policy::Policy;
 use portcullis_proto::v1 as pb;
+use portcullis_wire::device_duty::encode_duty_change;
 use portcullis_wire::policy::encode_policy;
 
 use crate::simulated_port::{CALL_TIMEOUT, Nodes, demo_context};
@@ -32,6 +34,16 @@ pub(super) fn for_interactive_demo(mut policy: Policy, endless: bool) -> anyhow:
         ..ImageReviewPolicy::default()
     });
     Ok(policy)
+}
+
+/// Makes a device optional, because the user's own files rarely come from every sensor.
+pub(super) async fn make_optional(nodes: &Nodes, device: &str) -> anyhow::Result<()> {
+    let reason = "users bring their own files";
+    let request = pb::ChangeDeviceDutyRequest {
+        context: Some(demo_context(&format!("optional-{device}"))),
+        change: Some(encode_duty_change(&device.parse()?, DutyChange::MakeOptional, reason)),
+    };
+    Ok(nodes.write(&request).await?)
 }
 
 /// Activates a policy that requires all sensors, as the detector fault drills expect. Returns `false` without a change

@@ -268,6 +268,10 @@ impl<'a> Demo<'a> {
             let registered = scanner::register(&self.cluster.addresses()).await;
             registered.map_err(|failure| anyhow::anyhow!("registering the scanner: {}", failure.what))?;
             std::fs::create_dir_all(scanner::folder(&self.cluster.dir)).context("creating the scanner's folder")?;
+            let spare_portal = format!("lane-{}-radiation", self.cluster.spare_lane.0);
+            for device in [scanner::NAME, &spare_portal] {
+                policy::make_optional(&self.nodes, device).await?;
+            }
         }
         if self.showcase.is_none() || self.args.containers.is_some() {
             return Ok(None);

@@ -11,7 +11,7 @@ use crate::client::Cluster;
 use crate::failure::{Failure, sanitize_text};
 use crate::simulated_port::TERMINAL;
 
-const NAME: &str = "demo-scanner";
+pub(super) const NAME: &str = "demo-scanner";
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(super) fn folder(demo_dir: &Path) -> PathBuf {

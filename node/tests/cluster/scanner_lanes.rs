@@ -340,7 +340,7 @@ async fn three_scanners_feed_one_decision_and_the_terminal_gets_each_instruction
         ScannerSite::register(&port, "portal", "T1").await,
         ScannerSite::register(&port, "scale", "T1").await,
     );
-    for device in ["portal --kind radiation", "scale --kind weighbridge"] {
+    for device in ["north", "portal --kind radiation", "scale --kind weighbridge"] {
         run_as(
             &port,
             ANA,

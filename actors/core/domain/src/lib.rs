@@ -15,7 +15,7 @@
 //! | `base` | Identifiers, the canonical encoding, hashing, cluster versions, refusals and findings | [`backoff`], [`codec`], [`mod@detail`], [`finding`], [`id`], [`merkle`], [`text`], [`text_file`], [`version`] |
 //! | `freight` | Containers and their documents | [`document`], [`equipment`], [`exchange`], [`goods_text`], [`manifest`], [`packed`], [`routing`] |
 //! | `sensing` | Lanes and their devices, raw readings, and the evidence derived from them | [`barrier`], [`evidence`], [`gas`], [`lane`], [`model`], [`reading`], [`scan`] |
-//! | `screening` | Policies, selection, fusion, drift, scheduling, inspections, rulings and retention | [`air`], [`approval`], [`drift`], [`examination`], [`fusion`], [`gate`], [`image_review`], [`inspection`], [`instruction`], [`policy`], [`privacy`], [`report`], [`retention`], [`rollout`], [`ruling`], [`scans`], [`schedule`], [`search`], [`rescan`], [`selection`], [`sharing`], [`targeting`], [`visit`] |
+//! | `screening` | Policies, selection, fusion, drift, scheduling, inspections, rulings and retention | [`air`], [`alignment`], [`approval`], [`drift`], [`examination`], [`fusion`], [`gate`], [`image_review`], [`inspection`], [`instruction`], [`policy`], [`privacy`], [`report`], [`retention`], [`rollout`], [`ruling`], [`scans`], [`schedule`], [`search`], [`rescan`], [`selection`], [`sharing`], [`targeting`], [`visit`] |
 //! | `cluster` | Nodes, actor placement, messages, readiness, alarms and drills | [`alarm`], [`drill`], [`job`], [`mail`], [`message`], [`placement`], [`readiness`], [`recovery`], [`roster`], [`store_fault`] |
 //! | `auth` | Identities, roles, accounts, sessions and webhook subscriptions | [`access`], [`account`], [`session`], [`user`], [`webhook`] |
 //! | `log` | Commands, their outcomes, and the events of the decision log | [`command`], [`event`], [`outcome`], [`rebuilding`] |
@@ -50,7 +50,7 @@ pub use freight::{document, equipment, exchange, goods_text, manifest, manifest:
 pub use log::{command, event, outcome, rebuilding};
 pub use operations::{calls, health_alarms, overdue, replica_placement};
 pub use screening::{
-    air, appearance, approval, casework, checks, drift, examination, fusion, gate, image_review, inspection,
+    air, alignment, appearance, approval, casework, checks, drift, examination, fusion, gate, image_review, inspection,
     instruction, policy, privacy, radiation_alarm, report, rescan, retention, rollout, ruling, scan_waiver, scans,
     schedule, search, selection, sharing, targeting, visit,
 };

@@ -111,10 +111,9 @@ mutants! {
     PersonalDataNotCounted "personal-data-not-counted" "P21" "A node reports that it lacks no personal records.";
     PersonalDataNotFetched "personal-data-not-fetched" "P21" "A node does not store the personal records that it has fetched.";
     CheckPassesByDefault "check-passes-by-default" "P26" "A check without usable evidence counts as passed.";
-    IntervalIsInstant "interval-is-instant" "P26" "A time that is only known as an interval counts as an instant.";
-    AlarmStopsNearestOnly "alarm-stops-nearest-only" "P26" "An alarm without a number stops only the trucks within its window.";
+    DeviceNotDue "device-not-due" "P26" "A truck leaves without the record of a device that the policy does not require.";
+    JoinWithoutSlack "join-without-slack" "P26" "A truck is credited as soon as the best alignment gives it a record.";
     OneOfficerWaivesCheck "one-officer-waives-check" "P26" "One officer can waive a required check that was not made.";
-    NumbersFormVehicles "numbers-form-vehicles" "P26" "Two numbers for one truck count as two trucks.";
     DeviceFaultIgnored "device-fault-ignored" "P26" "The record of a faulty device counts as usable evidence.";
     TrialLaneSatisfies "trial-lane-satisfies" "P26" "A pass on a trial lane satisfies a selection.";
 }

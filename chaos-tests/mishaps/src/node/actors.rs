@@ -67,6 +67,11 @@ impl Node<'_> {
                 .send_as_actor(ActorKey::Lane(lane), ActorBody::OpenVisit { equipment })
                 .map_err(Error::msg)?;
         }
+        if let Some(alignment) = self.driver.ledger.alignment_due(lane, self.driver.now) {
+            self.driver
+                .send_as_actor(ActorKey::Lane(lane), alignment)
+                .map_err(Error::msg)?;
+        }
         let (ledger, interpreter) = (&self.driver.ledger, &mut self.installation.interpreter);
         let Some(task) = ledger
             .records_to_interpret(lane)

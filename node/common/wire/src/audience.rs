@@ -104,6 +104,7 @@ impl Audience {
             | E::ScanDetached { .. }
             | E::RescanOrdered { .. }
             | E::EvidenceCompleted { .. }
+            | E::ChecksChanged { .. }
             | E::Reported { .. }
             | E::CauseRemoved { .. }
             | events_in!(ImageReview)
@@ -143,7 +144,9 @@ impl Audience {
             | E::ScanDetached { .. }
             | E::RescanOrdered { .. }
             | E::EvidenceCompleted { .. }
+            | E::ChecksChanged { .. }
             | E::RecordReceived { .. }
+            | E::RecordsAligned { .. }
             | E::AirMeasured { .. }
             | E::SelectionCarriedOver { .. }
             | events_in!(ImageReview)
@@ -513,6 +516,7 @@ mod tests {
             "mail_sent",
             "bill_cargo_recorded",
             "columns_remembered",
+            "device_duty_changed",
         ];
         for event in samples::events()
             .iter()
@@ -535,6 +539,8 @@ mod tests {
                         | Event::RescanOrdered { .. }
                         | events_in!(Pilot)
                         | Event::EvidenceCompleted { .. }
+                        | Event::ChecksChanged { .. }
+                        | Event::RecordsAligned { .. }
                         | events_in!(ImageReview)
                 )
             })
@@ -557,6 +563,8 @@ mod tests {
                     | Event::RescanOrdered { .. }
                     | events_in!(Pilot)
                     | Event::EvidenceCompleted { .. }
+                    | Event::ChecksChanged { .. }
+                    | Event::RecordsAligned { .. }
                     | events_in!(ImageReview)
             ) {
                 let (may_leave, encoded) = (event.clearance_change(), encode_for(Audience::Logistics, event));

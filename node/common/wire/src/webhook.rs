@@ -19,11 +19,12 @@ const SECRET_PREFIX: &str = "whsec_";
 /// Subscribes to the instruction feed instead of events.
 const INSTRUCTION_CHANGED: &str = "instruction_changed";
 /// The kinds of events that can release a container.
-const RELEASING_KINDS: [&str; 11] = [
+const RELEASING_KINDS: [&str; 12] = [
     "adjudicated",
     "agency_hold_removed",
     "approved",
     "cause_removed",
+    "checks_changed",
     "concluded",
     "evidence_completed",
     "image_review_settled",

@@ -108,6 +108,16 @@ pub(crate) const TRAINEES: &[Role] = &[Officer, SeniorOfficer, Auditor, Analyst,
 const OPERATOR_ROLES: &[Role] = &[Operator, Administrator];
 /// Roles that make a device optional or due: those that change the policy or the scanners.
 const DEVICE_DUTY_SETTERS: &[Role] = &[Operator, Analyst, Administrator];
+/// A terminal must not learn when a missed check stops nothing.
+pub(crate) const DEVICE_DUTY_READERS: &[Role] = &[
+    Viewer,
+    Officer,
+    SeniorOfficer,
+    Operator,
+    Auditor,
+    Analyst,
+    Administrator,
+];
 const ALARM_RESPONDERS: &[Role] = &[Operator, Officer, SeniorOfficer];
 const MODEL_TRAINERS: &[Role] = &[Analyst, Administrator];
 

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use portcullis_actors::block_in_place;
 use portcullis_domain::gate::Blocker;
 use portcullis_domain::id::{InspectionNo, Principal, Timestamp};
-use portcullis_domain::inspection::{Inspection, Stage};
+use portcullis_domain::inspection::Inspection;
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::policy::Tier;
 use portcullis_domain::search::backlog_reasons;
@@ -57,8 +57,7 @@ impl Core {
             let ledger = &view.ledger;
             let all = ledger.inspections_from(InspectionNo(0));
             let mut waiting: Vec<_> = all
-                .filter(|case| matches!(case.stage, Stage::UnderReview | Stage::Held))
-                .filter(|case| !case.awaits_only_analyst() && !reader.audience().could_infer_verdict(case))
+                .filter(|case| ledger.awaits_officer(case, now) && !reader.audience().could_infer_verdict(case))
                 .filter(|case| request.terminal.is_empty() || case.terminal.as_str() == request.terminal)
                 .filter(|case| reader.lists(case))
                 .map(|case| (case.ruling_deadline(), case))

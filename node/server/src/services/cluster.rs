@@ -85,7 +85,7 @@ impl ClusterService for GrpcServices {
                 if inspection.equipment.is_placeholder() && !awaits_officer {
                     continue;
                 }
-                awaiting_analyst += u64::from(is_customs && inspection.awaits_only_analyst());
+                awaiting_analyst += u64::from(is_customs && inspection.awaits_routine_steps());
                 *stages
                     .entry(i32::from(encode_stage(ledger.stage_for_clients(inspection.stage))))
                     .or_default() += 1;

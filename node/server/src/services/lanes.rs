@@ -16,6 +16,7 @@ use tonic::{Request, Response, Status, Streaming};
 
 use super::{GrpcServices, LedgerRead, RpcContext};
 use crate::access::Caller;
+use crate::access::methods::DEVICE_DUTY_READERS;
 
 #[portcullis_macros::grpc_service]
 impl LaneService for GrpcServices {
@@ -99,6 +100,7 @@ impl LaneService for GrpcServices {
         let ledger = &view.ledger;
         let now = self.core.now(ledger);
         let reader = self.core.reader(&rpc.caller);
+        let sees_duties = self.core.access.has_role(&rpc.caller, DEVICE_DUTY_READERS);
         let includes_terminal = |terminal: &TerminalId| {
             reader.covers_terminal(terminal) && (request.terminal.is_empty() || terminal.as_str() == request.terminal)
         };
@@ -128,7 +130,9 @@ impl LaneService for GrpcServices {
                 encoded.scanned = self.lane_stats.scanned_count(id, now);
                 encoded.observe_only = ledger.is_observe_only(id);
                 encoded.scanners = portcullis_wire::scan::encode_lane_scanners(ledger, id, now);
-                encoded.duties = encode_lane_duties(ledger, id, now, reader.audience());
+                if sees_duties {
+                    encoded.duties = encode_lane_duties(ledger, id, now, reader.audience());
+                }
                 encoded
             })
             .collect();

@@ -153,7 +153,7 @@ impl TrackedInspection {
         if self.case.stage != previous_stage {
             self.timeline.transition(previous_stage, self.case.stage, at);
         }
-        if matches!(self.case.stage, Stage::UnderReview | Stage::Held) && !self.case.awaits_only_analyst() {
+        if matches!(self.case.stage, Stage::UnderReview | Stage::Held) && !self.case.awaits_routine_steps() {
             self.timeline.stopped_at.get_or_insert(at);
         }
     }

@@ -70,6 +70,9 @@ pub fn write_demo_history(
     }
     port.bootstrap(cluster, lanes.clone(), history.key_record)?;
     enable_image_review(&mut port)?;
+    if cargo.is_some() {
+        port.make_passive_sensors_optional()?;
+    }
     let finished = traffic::containers(scenario).filter(|container| latest_departure(container) < period.until);
     port.run(finished.map(|mut container| {
         container.lane.0 += HISTORY_LANE_OFFSET;

@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use portcullis_domain::command::{ClusterCommand, ExternalBody, TargetingCommand};
+use portcullis_domain::device_duty::DutyChange;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::{Evidence, Modality, ReadingRange, ThreatFamily};
 use portcullis_domain::examination::{Examination, Find, Method};
@@ -182,6 +183,21 @@ impl<'a> SimulatedPort<'a> {
         let (policy, reason) = (selective_policy().into(), "simulation".to_owned());
         self.send_external("analyst", ExternalBody::AdoptPolicy { policy, reason })?;
         self.run_and_write(|driver| driver.set_draw_key(&key, key_commitment))
+    }
+
+    /// A pass with a stored image has no other evidence.
+    pub(super) fn make_passive_sensors_optional(&mut self) -> Result<(), SimulationError> {
+        let ledger = &self.driver.ledger;
+        let devices = ledger.lanes().flat_map(|(lane, _)| ledger.measuring_devices(lane));
+        for device in Vec::from_iter(devices.filter(|device| device.sensors != [Modality::Radiography])) {
+            let command = TargetingCommand::ChangeDeviceDuty {
+                device: device.id,
+                change: DutyChange::MakeOptional,
+                reason: "simulation".to_owned(),
+            };
+            self.send_external("analyst", ExternalBody::Targeting(command))?;
+        }
+        Ok(())
     }
 
     /// Advances a container by one step. Returns the delay until its next step in milliseconds, or `None` once it has

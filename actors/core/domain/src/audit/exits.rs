@@ -88,6 +88,11 @@ impl ExitAudit {
             }
             Event::ScanWaived { inspection, .. }
             | Event::Observed { inspection, .. }
+            | Event::ChecksChanged {
+                inspection,
+                released: true,
+                ..
+            }
             | Event::EvidenceCompleted {
                 inspection,
                 released: true,

@@ -190,6 +190,7 @@ impl Visit {
                 self.missing_sensors.clear();
                 return released.then_some(ReleasedBy::System);
             }
+            Event::ChecksChanged { released, .. } => return released.then_some(ReleasedBy::System),
             Event::EvidenceRecorded { evidence, .. } if !self.exercise => {
                 let radiation_evidence = evidence.iter().filter(|item| item.modality == Modality::Radiation);
                 for recorded in radiation_evidence.flat_map(|item| &item.findings) {

@@ -221,6 +221,11 @@ impl SelectionAudit {
                 stage: Some(Stage::Released),
                 ..
             }
+            | Event::ChecksChanged {
+                inspection,
+                equipment,
+                released: true,
+            }
             | Event::EvidenceCompleted {
                 inspection,
                 equipment,

@@ -160,6 +160,7 @@ rules! {
     V7 BackoffFollowsClock "The delay after wrong app codes also ends when the clock is set back by at least that delay.",
     V8 FailedChecksStop "A failed check needs an officer under every policy, and a signature covers only the values that the officer saw.",
     V8 OpaqueLoadsTakeTwo "A load that the beam did not penetrate is released by two people.",
+    V8 LanesAlignRecords "The lane actor aligns records with trucks and logs the result, which the ledger applies.",
     V8 GoodsAreDue "Laden cargo waits for its manifest under every policy, unless the office receives no manifests.",
     V8 WaiversCoverOneDevice "A waiver covers only the X-ray and only containers that have arrived. An order or an unassigned alarm ends its release.",
     V8 ExitsAreRetracted "An officer can retract an exit that was recorded by mistake.",

@@ -282,6 +282,9 @@ fn status(case: &Inspection, circumstance: Option<Circumstance>) -> Status {
         (Stage::Released, _) if last_ruling(case) == Some(Ruling::Release) => Status::ReleasedByOfficer,
         (Stage::Released, _) => Status::Released,
         (Stage::UnderReview | Stage::Held, Some(Circumstance::Hold)) => Status::OnHold,
+        (Stage::UnderReview, None) if case.awaits_only_due_checks() && case.needs_pass_for_due_check() => {
+            Status::AwaitingScan
+        }
         (Stage::UnderReview, _) => Status::Review,
         (Stage::Held, Some(Circumstance::Found | Circumstance::NothingFound)) => Status::Examined,
         (Stage::Held, _) => Status::Examination,
@@ -358,6 +361,7 @@ fn main_circumstance(case: &Inspection, audience: HeadlineAudience, flagged: boo
         None if is_stopped && (adverse_verdict.is_some() || case.awaits_analyst()) => {
             return (is_customs && !flagged).then_some(Circumstance::AwaitsReading);
         }
+        None if is_stopped && !flagged && case.lacks_due_check() => return None,
         None if is_stopped && case.needs_officer() && !flagged => Circumstance::DocumentCheck,
         None if is_stopped && !flagged => Circumstance::Ended,
         None if cleared && case.waived_scan().is_some() && case.adjudications.is_empty() => {

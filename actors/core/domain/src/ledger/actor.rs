@@ -15,7 +15,7 @@ use crate::log::outcome::{Answer, Outcome, Refusal, RefusalReason};
 use crate::screening::drift::ChartKey;
 use crate::screening::fusion::Verdict;
 use crate::screening::inspection::{Inspection, Stage};
-use crate::screening::policy::Policy;
+use crate::screening::policy::{Policy, Tier};
 use crate::screening::selection::Ground;
 use crate::sensing::evidence::{Evidence, Modality};
 use crate::sensing::lane::Lane;
@@ -121,6 +121,7 @@ impl Ledger {
                     None => self.record_live_pass(lane, *inspection, scan, &analysis.evidence),
                 }
             }
+            ActorBody::Align(alignment) => self.decide_alignment(self.actor_lane(key)?.0, alignment),
             ActorBody::OpenVisit { equipment } => {
                 let (id, lane) = self.actor_lane(key)?;
                 self.open_unannounced_visit(id, Ok(&lane.spec.terminal), equipment.clone())
@@ -435,7 +436,7 @@ impl Ledger {
             scanned || passes_exhausted || may_conclude_twice || rescan_abandoned,
             detail!("expected-scanned"),
         )?;
-        if self.has_record_in_inbox(no) {
+        if self.awaits_lane_actor(no) {
             let detail = detail!("conclusion-record-pending", inspection = no);
             return Err(Refusal::typed(RefusalReason::EvidenceChanged, "evidence", detail));
         }
@@ -547,7 +548,13 @@ impl Ledger {
         if case.conclusion.is_none() && self.is_stopped_without_goods(case) {
             verdict.block_release();
         }
-        case.with_mandatory_findings(verdict)
+        let mut verdict = case.with_mandatory_findings(verdict);
+        let is_on_lane = case.stage.lane().is_some() || case.second_look.is_some();
+        if is_on_lane && verdict.tier == Tier::Release && case.conclusion.is_none() {
+            verdict = self.with_conclusion_gaps(case, verdict);
+            verdict.gaps.clear();
+        }
+        verdict
     }
 
     pub(super) fn require_policy(&self) -> Result<(Digest, &Policy), Refusal> {

@@ -9,7 +9,7 @@ use crate::screening::checks::{Check, CheckState, Gap, Measurements};
 use crate::screening::fusion::Verdict;
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::{Policy, Tier};
-use crate::sensing::evidence::Evidence;
+use crate::sensing::evidence::{DetectionCapability, Evidence, Modality};
 use crate::sensing::lane::DeviceKind;
 use crate::sensing::scan::Scan;
 
@@ -59,6 +59,7 @@ impl Ledger {
         self.legacy_lacks_required_check(case).unwrap_or_else(|| {
             self.policy_for_checks(case)
                 .is_some_and(|policy| case.lacks_required_check(policy))
+                || (self.stops_failed_checks() && case.is_suspicious_without_image())
         })
     }
 
@@ -76,23 +77,48 @@ impl Ledger {
         let due = live
             .chain(installed)
             .filter(|(modality, _)| Some(*modality) != rescan_sensor);
+        let is_enforcing = !self.is_observe_only(lane);
         due.map(|(modality, device)| Gap {
             modality,
             required: false,
+            due: is_enforcing && self.is_device_due(device),
             source: Some((lane, device.clone())),
         })
         .collect()
     }
 
-    /// Adds to a scan's verdict the lane's sensors that the scan does not cover.
-    pub(super) fn with_scan_gaps(&self, mut verdict: Verdict, scan: &Scan, evidence: &[Evidence]) -> Verdict {
+    /// Adds to the verdict of visit `no`'s scan the lane's sensors that the scan does not cover.
+    pub(super) fn with_scan_gaps(
+        &self,
+        mut verdict: Verdict,
+        no: InspectionNo,
+        scan: &Scan,
+        evidence: &[Evidence],
+    ) -> Verdict {
         let shows_pass = !scan.is_notice() && !scan.is_joined() && scan.uploader().is_none();
-        if let Some(lane) = scan.origin.lane().filter(|_| shows_pass) {
-            verdict.gaps = self.legacy_gaps().unwrap_or_else(|| self.due_sensors(lane));
-            verdict
-                .gaps
-                .retain(|gap| evidence.iter().all(|item| item.modality != gap.modality));
-        }
+        let Some(lane) = scan.origin.lane().filter(|_| shows_pass) else {
+            return verdict;
+        };
+        let case = self.cases.get(no);
+        // A revision or a reanalysis shows no further pass, so nothing becomes due that was not.
+        let earlier = case
+            .and_then(|case| case.scan(scan.id))
+            .map(|recorded| &recorded.verdict.gaps);
+        let drives_on = case.is_some_and(|case| case.stage == Stage::Released && self.lets_drive_on(case));
+        let skips_x_ray = case.is_some_and(|case| self.is_x_ray_waived_for(case));
+        verdict.gaps = self.legacy_gaps().unwrap_or_else(|| self.due_sensors(lane));
+        verdict.gaps.retain_mut(|gap| {
+            let is_slow = scan.origin.scanner().is_none() && matches!(gap.modality, Modality::Nqr | Modality::Trace);
+            let was_due = |gaps: &Vec<Gap>| gaps.iter().any(|old| old.due && old.modality == gap.modality);
+            // A live pass may skip its slow sensors.
+            gap.due &= !is_slow && earlier.map_or(!drives_on, was_due);
+            gap.due &= !(skips_x_ray && gap.modality == Modality::Radiography);
+            let mut own = evidence.iter().filter(|item| item.modality == gap.modality);
+            match gap.due {
+                true => own.all(is_inconclusive) || scan.is_damaged(),
+                false => own.next().is_none(),
+            }
+        });
         verdict
     }
 
@@ -108,12 +134,12 @@ impl Ledger {
             .stage
             .lane()
             .filter(|lane| !case.is_before_pass() && Some(*lane) != earlier_lane);
-        let due = earlier_lane
-            .into_iter()
-            .chain(last_lane)
-            .flat_map(|lane| self.due_sensors(lane))
-            .collect();
-        verdict.gaps = self.find_gaps(case, &verdict, &case.evidence_set(), due);
+        let lanes = earlier_lane.into_iter().chain(last_lane);
+        let mut due = Vec::from_iter(lanes.flat_map(|lane| self.due_sensors(lane)));
+        let rescan = case.second_look.as_ref().and(self.policy());
+        let replaced = rescan.and_then(|(_, policy)| Some(policy.look_again?.makes_up_for));
+        due.iter_mut().for_each(|gap| gap.due &= Some(gap.modality) != replaced);
+        verdict.set_conclusion_gaps(self.find_gaps(case, &verdict, &case.evidence_set(), due));
         verdict
     }
 
@@ -160,4 +186,10 @@ impl Ledger {
             }
         }
     }
+}
+
+fn is_inconclusive(evidence: &Evidence) -> bool {
+    evidence
+        .final_step()
+        .is_none_or(|step| step.ability == DetectionCapability::Shielded)
 }

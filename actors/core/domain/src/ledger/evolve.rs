@@ -71,6 +71,7 @@ impl Ledger {
             Event::LaneAdvised { inspection, .. }
             | Event::ReferenceResultRecorded { inspection, .. }
             | Event::ObservationEnded { inspection, .. }
+            | Event::ChecksChanged { inspection, .. }
             | Event::RescanOrdered { inspection, .. }
             | Event::EvidenceCompleted { inspection, .. } => {
                 self.apply_to_inspection(position, inspection, &actor, event)
@@ -130,6 +131,7 @@ impl Ledger {
         let (mut case_with_find, mut hold_to_deliver, mut permit_superseded) = (None, None, false);
         let blockers_cancel_permits = self.is_rule_active(Rule::ReportsAreReconciled);
         let is_hold = matches!(event, Event::HoldPlaced { .. } | Event::StopApplied { .. });
+        let lacked_due_check = self.cases.get(no).is_some_and(|case| case.lacks_due_check());
         self.cases.update(no, |case| {
             let is_cleared = |case: &Inspection| matches!(case.stage, Stage::Released | Stage::Observed);
             let (had_find, was_cleared) = (case.has_find(), is_cleared(case));
@@ -152,6 +154,7 @@ impl Ledger {
         if adds_document {
             self.register_bills(no);
         }
+        self.track_due_checks(no, lacked_due_check);
         self.add_up_bill_masses(no);
         self.track_appearance(position, no);
         self.recheck_misread_passes(no);

@@ -62,6 +62,11 @@ impl Ledger {
         self.is_rule_active(Rule::ExitsAreRetracted)
     }
 
+    /// Whether lanes log their alignments. Before that, the ledger joined records itself (`scans/legacy`).
+    pub fn aligns_records(&self) -> bool {
+        self.is_rule_active(Rule::LanesAlignRecords)
+    }
+
     pub(super) fn stops_failed_checks(&self) -> bool {
         self.is_rule_active(Rule::FailedChecksStop)
     }

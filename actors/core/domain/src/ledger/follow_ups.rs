@@ -8,7 +8,7 @@ type Step = fn(&mut Ledger) -> Option<Event>;
 
 /// The steps by priority. The order determines the order of log entries, so changing it needs a new cluster version.
 /// Nothing is queued for a step that the active version does not have.
-const STEPS: [Step; 20] = [
+const STEPS: [Step; 21] = [
     Ledger::next_pass_abort,
     Ledger::next_manifest_setting_event,
     Ledger::next_overload_event,
@@ -28,6 +28,7 @@ const STEPS: [Step; 20] = [
     Ledger::next_notice_event,
     Ledger::next_doubt_event,
     Ledger::next_completion_event,
+    Ledger::next_due_check_event,
     Ledger::next_waiver_event,
 ];
 

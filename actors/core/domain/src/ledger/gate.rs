@@ -41,7 +41,7 @@ impl Ledger {
             blockers.push(Blocker::Manifest);
             blockers.sort_unstable();
         }
-        if self.lacks_required_check(case) {
+        if self.lacks_required_check(case) && !blockers.contains(&Blocker::MissingEvidence) {
             blockers.retain(|blocker| *blocker != Blocker::Decision);
             blockers.push(Blocker::MissingEvidence);
         }
@@ -185,7 +185,7 @@ impl Ledger {
             });
         let blockers: Vec<Blocker> = blockers.collect();
         let detail = match blockers.first() {
-            None if self.has_record_in_inbox(case.no) && !emergency => {
+            None if self.awaits_lane_actor(case.no) && !emergency => {
                 detail!("release-record-pending")
             }
             None => return Ok(()),
@@ -240,12 +240,15 @@ impl Ledger {
     }
 
     /// Returns whether a new contradiction would revoke the container's clearance, including a clearance that only
-    /// awaits an image analyst's verdict.
+    /// awaits an image analyst's verdict or a due check.
     pub(super) fn is_revocable(&self, case: &Inspection) -> bool {
         if let Some(is_revocable) = self.legacy_is_revocable(case) {
             return is_revocable;
         }
-        case.stage == Stage::Released || case.awaits_only_analyst() || case.stage == Stage::Observed
+        case.stage == Stage::Released
+            || case.awaits_only_analyst()
+            || case.awaits_only_due_checks()
+            || case.stage == Stage::Observed
     }
 
     /// Raises an alarm if `event` adds a watch-list hit or a contradiction for a container that has left. Must be

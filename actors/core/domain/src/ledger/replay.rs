@@ -122,6 +122,7 @@ impl Ledger {
             | Event::ReleaseSuspended { .. }
             | Event::ReleaseResumed { .. }
             | Event::ImageReviewOpened { .. }
+            | Event::ChecksChanged { .. }
             | Event::ScanWaived { .. }
             | Event::ScanWaiverRevoked { .. }
             | Event::VisitClosed {

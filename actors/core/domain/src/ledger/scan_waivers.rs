@@ -296,6 +296,21 @@ impl Ledger {
         }
     }
 
+    /// Whether the X-ray is not due for a container on a lane. Cargo that needs no scan profits from any waiver.
+    pub(super) fn is_x_ray_waived_for(&self, case: &Inspection) -> bool {
+        let selection = case.targeting.selection.as_deref();
+        self.scan_waivers().any(|(id, waiver)| {
+            let covers = match waiver.terms.containers {
+                Some(_) => waiver.visits.contains(&case.no),
+                None => selection.is_none_or(Selection::is_routine),
+            };
+            let is_in_force = waiver.confirmed_by.is_some() && !waiver.has_ended(self.now);
+            is_in_force
+                && !self.is_waiver_void(id, case)
+                && (covers || selection.is_some_and(|item| !item.controls.scan))
+        })
+    }
+
     /// Whether the waiver is revoked, is for another terminal, or precedes an order for the container's scan.
     fn is_waiver_void(&self, id: EntryNo, case: &Inspection) -> bool {
         self.scan_waivers.by_id.get(&id).is_some_and(|waiver| {
@@ -305,12 +320,19 @@ impl Ledger {
         })
     }
 
+    /// Queues a visit whose release under a waiver may have been put off.
+    pub(super) fn recheck_waivers(&mut self, no: InspectionNo) {
+        if !self.scan_waivers.by_id.is_empty() {
+            self.scan_waivers.to_recheck.insert(no);
+        }
+    }
+
     fn waiver_release(&self, case: &Inspection) -> Option<Event> {
         let (id, waiver) = self
             .scan_waivers()
             .find(|(id, waiver)| self.is_covered_by_waiver(*id, waiver, case))?;
         if self.scan_waivers.interruptions.has_unowned_alarm(&case.terminal)
-            || self.has_record_in_inbox(case.no)
+            || self.awaits_lane_actor(case.no)
             || self.is_satisfied_by_scans(case)
         {
             return None;
@@ -388,11 +410,19 @@ impl Ledger {
         }
         let lacks_only_scan = match (case.stage, &self.case_blockers(case)[..]) {
             // No verdict has weighed the evidence of an aborted pass.
-            (Stage::Queued, [Blocker::Scan]) => case.passes.0 == 0 && self.is_clean_so_far(case, policy),
+            // The checks below show whether more than the image is missing.
+            (Stage::Queued, [Blocker::Scan] | [Blocker::Scan, Blocker::MissingEvidence]) => {
+                case.passes.0 == 0 && self.is_clean_so_far(case, policy)
+            }
             (Stage::UnderReview, [Blocker::MissingEvidence]) => self.lacks_only_image(case),
             _ => false,
         };
-        if !lacks_only_scan || self.checks(case).iter().any(prevents_waiver) {
+        let lacks_other_check = || {
+            case.missing_due_sensors()
+                .iter()
+                .any(|sensor| *sensor != Modality::Radiography)
+        };
+        if !lacks_only_scan || lacks_other_check() || self.checks(case).iter().any(prevents_waiver) {
             return None;
         }
         let measurements = Measurements::of(case, Some(policy));

@@ -2,29 +2,29 @@
 //! its verdict, and determines its effect on the container's release. An acknowledged scan is never discarded: it is
 //! logged exactly once for each of its containers (invariant P22).
 
+mod alignment;
+mod alignment_input;
 mod backgrounds;
 mod candidates;
 mod completion;
 mod concerns;
-mod conflicts;
 mod deadlines;
+mod due_checks;
 mod evolve;
 mod health;
 mod inbox;
 mod joining;
 mod lanes;
+pub(super) mod legacy;
 mod live_passes;
 mod notices;
-mod owners;
 mod plates;
 mod registry;
 mod shared_sensors;
 mod suspensions;
 pub(super) mod traffic;
 mod trailers;
-mod uncertain_joins;
 mod uploads;
-mod vehicles;
 mod visits;
 
 use std::sync::Arc;
@@ -334,7 +334,7 @@ impl Ledger {
         for evidence in analysis.evidence.iter().filter(|_| self.stops_failed_checks()) {
             require_review_of_mismatches(&mut verdict, evidence, scan.containers);
         }
-        let verdict = self.with_scan_gaps(verdict, &scan, &analysis.evidence);
+        let verdict = self.with_scan_gaps(verdict, inspection, &scan, &analysis.evidence);
         let mut suspicion = self.unsigned_suspicion(case.map(Arc::as_ref), &scan, &analysis, &verdict);
         // An officer who cleared an earlier mismatch has not seen this number.
         if case.is_some_and(|case| others.iter().any(|number| !case.has_read_other_number(number))) {

@@ -183,6 +183,7 @@ impl Ledger {
     /// Returns the sensors that a container's next lane must have.
     pub(super) fn sensors_for_next_lane(&self, case: &Inspection, policy: &Policy) -> Vec<Modality> {
         match case.awaits_rescan() {
+            true if case.lacks_due_check() && !case.has_rescan_order() => case.rescan_sensors(policy),
             true if !case.has_rescan_order() && self.has_lane_with_sensors(case, &case.required_modalities(policy)) => {
                 case.required_modalities(policy)
             }

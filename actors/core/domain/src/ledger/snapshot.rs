@@ -254,6 +254,9 @@ impl Ledger {
         if self.is_rule_active(Rule::PortalsProveSensitivity) {
             self.scans.backgrounds.put(out.part("scans"));
         }
+        if self.aligns_records() {
+            self.scans.traffic.put_alignments(out.part("scans"));
+        }
         if self.is_rule_active(Rule::GoodsAreDue) {
             self.manifest_setting.put(out.part("other"));
         }
@@ -510,6 +513,9 @@ impl Canonical for Ledger {
         }
         if ledger.is_rule_active(Rule::PortalsProveSensitivity) {
             ledger.scans.backgrounds = Canonical::take(reader)?;
+        }
+        if ledger.aligns_records() {
+            ledger.scans.traffic.take_alignments(reader)?;
         }
         if ledger.is_rule_active(Rule::GoodsAreDue) {
             ledger.manifest_setting = Canonical::take(reader)?;

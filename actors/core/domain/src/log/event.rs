@@ -35,6 +35,7 @@ use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::routing::{ArrivalMode, BillNo, Routing};
 use crate::log::command::{AbortCause, StoredDocument};
 use crate::screening::air::AirCheck;
+use crate::screening::alignment::LaneAlignment;
 use crate::screening::approval::RequestKey;
 use crate::screening::casework::ImageMark;
 use crate::screening::drift::{ChartKey, DriftAlarm};
@@ -674,6 +675,13 @@ events! {
             /// The scan's verdict and its effect on the inspection.
             result: ScanResult,
         },
+        /// A lane aligned its devices' records with its trucks.
+        123 => RecordsAligned as "records_aligned" about [lane] {
+            /// The lane.
+            lane: LaneId,
+            /// What has changed since its previous alignment.
+            alignment: Arc<LaneAlignment>,
+        },
         /// A scan turned out to show another container.
         156 => ScanDetached as "scan_detached" about [inspection, equipment] {
             /// The inspection, open or closed.
@@ -721,6 +729,15 @@ events! {
             /// The verdict on that set.
             verdict: Verdict,
             /// Whether this releases the container, because nothing else blocks its release.
+            released: bool,
+        },
+        /// A released container was seen on a lane and waits for that lane's devices, or they have now all measured it.
+        128 => ChecksChanged as "checks_changed" about [inspection, equipment] {
+            /// The inspection.
+            inspection: InspectionNo,
+            /// The container.
+            equipment: EquipmentId,
+            /// Whether the container is released, as opposed to waiting.
             released: bool,
         },
     }

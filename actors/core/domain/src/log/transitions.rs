@@ -435,6 +435,8 @@ impl Inspection {
         self.visit.lane_work.rescan_order.take_if(|_| ruling != Ruling::Hold);
         self.visit.lane_work.needs_ruling = false;
         if ruling == Ruling::Release {
+            let missing = self.missing_due_sensors();
+            self.visit.lane_work.signed_off.extend(missing);
             self.live_passes.clear_suspicion();
         }
         for scan in self.scans.iter_mut().filter(|_| ruling == Ruling::Release) {

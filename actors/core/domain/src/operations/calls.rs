@@ -28,7 +28,7 @@ impl ClearanceProgress {
     pub fn of(ledger: &Ledger, case: &Inspection) -> Self {
         match ledger.stage_for_clients(case.stage) {
             Stage::Released | Stage::Observed => Self::Released,
-            _ if case.awaits_only_analyst() => Self::Selected,
+            _ if case.awaits_routine_steps() => Self::Selected,
             Stage::UnderReview | Stage::Held | Stage::Seized => Self::Held,
             _ if ledger.awaits_manifest(case) => Self::WithoutManifest,
             _ if case.stage == Stage::Announced || ledger.awaits_selection(case) => Self::Screening,

@@ -1,6 +1,7 @@
 //! The checks of a visit, derived from its state (invariant P26). See `docs/adr/checks.md`.
 
 mod declared;
+mod due;
 mod gaps;
 mod legacy;
 mod mismatch;
@@ -253,6 +254,14 @@ impl Inspection {
             || (self.has_number_conflict() && !self.is_replaced_by_examination(Modality::Ocr))
             || (self.has_disputed_image() && !self.is_replaced_by_examination(Modality::Radiography))
             || checks.any(|check| check.required && check.is_missed_by_lane())
+    }
+
+    /// Returns whether a suspicion has arisen since the container's scan was waived. A waiver covers only clean cargo.
+    pub(crate) fn is_suspicious_without_image(&self) -> bool {
+        self.waived_scan().is_some()
+            && self.suspicion() > Tier::Release
+            && !self.is_replaced_by_examination(Modality::Radiography)
+            && !Measurements::of(self, None).has_measured(Modality::Radiography)
     }
 
     /// Returns whether the container is stopped with a load that the beam did not penetrate, and was not examined.

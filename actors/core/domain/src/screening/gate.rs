@@ -196,7 +196,7 @@ blockers! {
     /// The house bills of its consolidated master bill are missing or incomplete.
     HouseBills "house_bills" Officer Closes
         detail!("condition-house-bills"), detail!("remedy-house-bills");
-    /// A required sensor has delivered no usable record.
+    /// A required or due sensor has delivered no usable record.
     MissingEvidence "missing_evidence" Lane TakesTwo
         detail!("condition-missing-evidence"), detail!("remedy-missing-evidence");
     /// The beam did not penetrate its load, and no analyst can count as the first of two people.
@@ -471,10 +471,10 @@ impl Inspection {
                 let mut grounds = targeting.selection.iter().flat_map(|item| &item.grounds);
                 targeting.review_due && grounds.any(|ground| *ground == Ground::Unscreened)
             }
+            // The ledger adds this blocker for the sensors that the policy requires.
+            Blocker::MissingEvidence => self.lacks_due_check(),
             // These blockers are derived from the stage or by the ledger.
-            Blocker::Seizure | Blocker::Decision | Blocker::MissingEvidence | Blocker::OpaqueLoad | Blocker::Frozen => {
-                false
-            }
+            Blocker::Seizure | Blocker::Decision | Blocker::OpaqueLoad | Blocker::Frozen => false,
         }
     }
 

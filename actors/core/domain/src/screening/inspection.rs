@@ -531,7 +531,7 @@ impl Inspection {
             true => referred || ruled_at.is_some(),
             false => ruled_at.is_some() && examined_at.is_none() && !targeting.waived,
         };
-        if (self.stage == Stage::Held && awaits_examination) || self.awaits_only_analyst() {
+        if (self.stage == Stage::Held && awaits_examination) || self.awaits_routine_steps() {
             return None;
         }
         // New evidence or image verdicts restart the decision window.

@@ -13,6 +13,7 @@ use crate::sensing::evidence::Modality;
 
 /// Marks the optional waiver. It precedes an `Option`, which starts with 0 or 1.
 const WAIVED_SCAN_TAG: u8 = 0x80;
+const SIGNED_OFF_TAG: u8 = 0x81;
 
 /// A visit's outstanding scanning work. Empty before cluster version 6.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -28,11 +29,14 @@ pub struct LaneWork {
     /// (invariant P15).
     pub(crate) needs_ruling: bool,
     pub(crate) waived_scan: Option<Arc<WaivedScan>>,
+    /// The due sensors that had not measured the container when officers released it.
+    pub(crate) signed_off: Vec<Modality>,
 }
 
 impl Canonical for LaneWork {
     fn put(&self, out: &mut Vec<u8>) {
         put_tagged(WAIVED_SCAN_TAG, &self.waived_scan, out);
+        put_tagged(SIGNED_OFF_TAG, &self.signed_off, out);
         self.advised_lane.put(out);
         self.rescan_order.put(out);
         self.completion.put(out);
@@ -42,6 +46,7 @@ impl Canonical for LaneWork {
     fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
         Ok(Self {
             waived_scan: take_tagged(WAIVED_SCAN_TAG, "waived scan", from)?,
+            signed_off: take_tagged(SIGNED_OFF_TAG, "signed-off sensors", from)?,
             advised_lane: Canonical::take(from)?,
             rescan_order: Canonical::take(from)?,
             completion: Canonical::take(from)?,
@@ -65,14 +70,19 @@ pub(crate) struct EvidenceCompletion {
 canonical!(struct EvidenceCompletion { evidence, tier, prior_ruling_count });
 
 impl Inspection {
-    /// Whether a concluded container has to pass a lane again: by an officer's order, or because a required check was
-    /// not made. Without an order, a container that is held or has a radiation alarm stays where it is.
+    /// Whether a decided container has to pass a lane again: by an officer's order, or because a required or due check
+    /// was not made. Without an order, a container that is held or has a radiation alarm stays where it is.
     pub fn awaits_rescan(&self) -> bool {
-        self.has_rescan_order()
-            || (self.stage == Stage::UnderReview
-                && self.has_open_gaps()
-                && self.visit.stops.is_empty()
-                && self.radiation_alarm().is_none())
+        self.awaits_required_rescan() || (self.may_pass_again() && self.needs_pass_for_due_check())
+    }
+
+    /// Like [`Self::awaits_rescan`] without due checks, which depend on the flaws of records.
+    pub(crate) fn awaits_required_rescan(&self) -> bool {
+        self.has_rescan_order() || (self.may_pass_again() && self.has_open_gaps())
+    }
+
+    fn may_pass_again(&self) -> bool {
+        self.stage == Stage::UnderReview && self.visit.stops.is_empty() && self.radiation_alarm().is_none()
     }
 
     /// Whether an officer has ordered a rescan that is not complete yet.
@@ -83,10 +93,8 @@ impl Inspection {
     /// Returns the sensors for a rescan. An ordered one is a full scan, even if the selection required fewer sensors.
     pub(crate) fn rescan_sensors(&self, policy: &Policy) -> Vec<Modality> {
         if !self.has_rescan_order() {
-            return self
-                .required_gaps()
-                .map(|modality| policy.sensor_for(modality))
-                .collect();
+            let required = self.required_gaps().map(|modality| policy.sensor_for(modality));
+            return required.chain(self.missing_due_sensors()).collect();
         }
         let case_policy = self.policy_for(policy);
         let required = applicable_requirements(policy, &self.manifest)

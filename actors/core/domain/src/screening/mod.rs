@@ -2,6 +2,7 @@
 
 pub(crate) mod adjudication;
 pub mod air;
+pub mod alignment;
 pub mod appearance;
 pub mod approval;
 pub mod casework;
@@ -16,7 +17,6 @@ pub mod image_review;
 pub(crate) mod images;
 pub mod inspection;
 pub mod instruction;
-pub(crate) mod join;
 pub(crate) mod lane_work;
 pub(crate) mod live_pass;
 pub(crate) mod other_number;

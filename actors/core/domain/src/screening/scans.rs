@@ -442,7 +442,7 @@ impl Inspection {
     /// rescan that an officer requested shows the same load, so it is expected to resemble the earlier scans. It counts
     /// as a resubmission only if it is an exact copy.
     fn first_submission<'a>(&'a self, recorded: &'a RecordedScan) -> &'a RecordedScan {
-        let may_be_rescan = self.awaits_rescan() || self.visit.lane_work.completion.is_some();
+        let may_be_rescan = self.awaits_required_rescan() || self.visit.lane_work.completion.is_some();
         let file_sizes = |record: &'a RecordedScan| {
             record
                 .scan

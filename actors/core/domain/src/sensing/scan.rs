@@ -591,6 +591,12 @@ pub(crate) fn joined_placeholder_number(scan: Digest, position: u8) -> Equipment
     placeholder_number(scan, position.wrapping_add(CONTAINERS_MAX as u8))
 }
 
+/// Returns whether `text` is a [`joined_placeholder_number`].
+pub(crate) fn is_joined_placeholder(text: &EquipmentId) -> bool {
+    let position = text.as_str().chars().next_back().and_then(|digit| digit.to_digit(16));
+    text.is_placeholder() && position.is_some_and(|position| position as usize >= CONTAINERS_MAX)
+}
+
 /// Returns whether `text` has the shape of a container number. Ignores the check digit, because a number with a wrong
 /// one may be real and announced later.
 pub(crate) fn is_container_number(text: &EquipmentId) -> bool {

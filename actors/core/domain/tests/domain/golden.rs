@@ -996,6 +996,7 @@ fn actor_body(index: usize) -> Option<(&'static str, ActorBody)> {
         ActorBody::Advise { .. }
         | ActorBody::RecordPass { .. }
         | ActorBody::OpenVisit { .. }
+        | ActorBody::Align(_)
         | ActorBody::CompleteRescan { .. }
         | ActorBody::ReanalyseScan { .. } => unreachable!("pinned in scans/four_lanes"),
     };

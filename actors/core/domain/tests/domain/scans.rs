@@ -15,6 +15,7 @@ use std::sync::Arc;
 use portcullis_domain::codec::to_bytes;
 use portcullis_domain::command::{ActorBody, ClusterCommand, CommandBody, ExternalBody, ScanCommand};
 use portcullis_domain::detail::legacy::downgraded;
+use portcullis_domain::device_duty::DutyChange;
 use portcullis_domain::event::Leaf;
 use portcullis_domain::evidence::{DetectionCapability, Evidence, Modality, ReadingRange};
 use portcullis_domain::explanation::{HeadlineAudience, headline};
@@ -185,6 +186,37 @@ fn declare(port: &mut Port, container: &str, document: &str) {
     port.external("tos", ExternalBody::Announce(announcement)).unwrap();
 }
 
+fn change_duty(port: &mut Port, device: portcullis_domain::id::DeviceId, change: DutyChange) {
+    let reason = "a test".to_owned();
+    let command = portcullis_domain::command::TargetingCommand::ChangeDeviceDuty { device, change, reason };
+    port.targeting("ana", command).unwrap();
+}
+
+/// Logs the alignments that a lane's actor would propose.
+fn align(port: &mut Port, lane: portcullis_domain::id::LaneId) {
+    while let Some(alignment) = port.ledger.alignment_due(lane, port.now) {
+        let key = ActorKey::Lane(lane);
+        if port.ledger.placement(&key).is_none() {
+            let (expect, node, boot) = (portcullis_domain::id::Epoch::NONE, build::NODE, build::BOOT);
+            let key = key.clone();
+            port.cluster(ClusterCommand::Place {
+                key,
+                expect,
+                node,
+                boot,
+            })
+            .unwrap();
+        }
+        port.actor(key, alignment).unwrap();
+    }
+}
+
+fn align_all(port: &mut Port) {
+    for lane in Vec::from_iter(port.ledger.lanes().map(|(lane, _)| lane)) {
+        align(port, lane);
+    }
+}
+
 /// Runs profiling, reanalysis, selection and conclusion, and returns the resulting stage.
 fn run_pipeline(port: &mut Port, container: &str) -> Stage {
     port.profile(container);
@@ -203,6 +235,7 @@ fn run_pipeline(port: &mut Port, container: &str) -> Stage {
         })
         .unwrap();
     }
+    align_all(port);
     port.profile_and_select(container);
     let case = port.case(container);
     if port.ledger.is_satisfied_by_scans(&case) {
@@ -511,6 +544,9 @@ fn a_repeat_pass_on_a_lane_can_revoke_a_release() {
             evidence: vec![image(&port, &format!("{SCANNING_LANE}-radiography"), weight)],
             completes_pass: true,
         };
+        for device in Vec::from_iter(port.ledger.measuring_devices(SCANNING_LANE)) {
+            change_duty(&mut port, device.id, DutyChange::MakeOptional);
+        }
         port.actor(ActorKey::Lane(SCANNING_LANE), body).unwrap();
         assert_eq!(port.stage(CONTAINER), stage);
         port.assert_consistent();

@@ -95,6 +95,7 @@ house-bills-overdue = the house bills of a consolidated master bill were not com
 office-without-manifests = this office receives no manifests, so the goods are not checked
 office-with-manifests = this office now receives manifests, so the goods must be declared
 import-arrived-as-export = it is announced as an import, and came in by land as an export
+alignment-outdated = the records of { $lane } have changed since this alignment was made; the lane aligns them again
 join-not-supported = the traffic of { $lane } does not assign this record to { $inspection }
 join-scans-limit = { $inspection } has too many scans
 join-without-evidence = a joined record needs evidence

@@ -18,6 +18,15 @@ pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
             equipment_id: equipment.to_string(),
             lane: lane.map(|lane| lane.0),
         }),
+        Event::ChecksChanged {
+            inspection,
+            equipment,
+            released,
+        } => Details::ChecksChanged(pb_event::ChecksChanged {
+            inspection: inspection.0,
+            equipment_id: equipment.to_string(),
+            released: *released,
+        }),
         Event::RescanOrdered {
             inspection,
             equipment,

@@ -1,7 +1,8 @@
 //! Encodes the details of events about scanners and their scans.
 
+use portcullis_domain::alignment::{Ownership, VisitRef};
 use portcullis_domain::event::{Event, Leaf, events_outside};
-use portcullis_domain::id::{EntryNo, PassNo};
+use portcullis_domain::id::{Digest, EntryNo, PassNo};
 use portcullis_domain::inspection::Stage;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::event::{self as pb_event, Details};
@@ -29,6 +30,10 @@ pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
         }),
         Event::ScannerRemoved { scanner } => Details::ScannerRemoved(pb_event::ScannerRemoved {
             name: scanner.to_string(),
+        }),
+        Event::RecordsAligned { lane, alignment } => Details::RecordsAligned(pb_event::RecordsAligned {
+            lane: lane.0,
+            records: alignment.changes.iter().map(encode_ownership).collect(),
         }),
         Event::RecordReceived {
             inspection,
@@ -85,4 +90,14 @@ pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
         }),
         events_outside!(Scanner) => return None,
     })
+}
+
+fn encode_ownership((id, ownership): &(Digest, Ownership)) -> pb_event::records_aligned::Record {
+    let numbers = |visits: &[VisitRef]| visits.iter().map(|(no, _)| no.0).collect();
+    pb_event::records_aligned::Record {
+        scan: id.to_string(),
+        credited: numbers(&ownership.credited),
+        possible_owners: numbers(&ownership.owners),
+        conflicts: numbers(&ownership.conflicts),
+    }
 }

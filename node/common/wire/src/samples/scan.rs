@@ -80,6 +80,26 @@ pub(crate) fn scan_events() -> Vec<Event> {
             verdict: verdict.clone(),
             released: true,
         },
+        Event::ChecksChanged {
+            inspection,
+            equipment: equipment(),
+            released: true,
+        },
+        Event::RecordsAligned {
+            lane: LaneId(3),
+            alignment: Arc::new(portcullis_domain::alignment::LaneAlignment {
+                revision: 7,
+                changes: vec![(
+                    digest,
+                    portcullis_domain::alignment::Ownership {
+                        credited: vec![(inspection, equipment())],
+                        ..Default::default()
+                    },
+                )],
+                open_from: None,
+                unread_from: None,
+            }),
+        },
         Event::ScannerRemoved { scanner: id },
         Event::RecordReceived {
             inspection,

@@ -98,6 +98,7 @@ detail-house-bills-overdue = die Hauskonnossemente eines Master-B/L für Sammell
 detail-office-without-manifests = diese Dienststelle erhält keine Manifeste, daher werden die Waren nicht geprüft
 detail-office-with-manifests = diese Dienststelle erhält jetzt Manifeste, daher müssen die Waren angemeldet werden
 detail-import-arrived-as-export = er ist als Einfuhr vorgemeldet, wurde aber auf dem Landweg als Ausfuhr angeliefert
+detail-alignment-outdated = die Datensätze von { $lane } haben sich seit dieser Zuordnung geändert; die Spur ordnet sie erneut zu
 detail-join-not-supported = nach dem Verkehr auf { $lane } lässt sich dieser Datensatz nicht { $inspection } zuordnen
 detail-join-scans-limit = { $inspection } hat zu viele Scans
 detail-join-without-evidence = ein zugeordneter Datensatz braucht Messergebnisse

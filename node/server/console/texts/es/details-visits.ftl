@@ -98,6 +98,7 @@ detail-house-bills-overdue = los conocimientos hijos de un conocimiento madre co
 detail-office-without-manifests = esta oficina no recibe manifiestos, por lo que no se comprueban las mercancías
 detail-office-with-manifests = esta oficina ahora recibe manifiestos, por lo que deben declararse las mercancías
 detail-import-arrived-as-export = su aviso previo es de importación, y entró por tierra como exportación
+detail-alignment-outdated = los registros de { $lane } han cambiado desde esta asignación; el carril los asigna de nuevo
 detail-join-not-supported = el tráfico de { $lane } no asigna este registro a { $inspection }
 detail-join-scans-limit = { $inspection } tiene demasiados escaneos
 detail-join-without-evidence = un registro asociado necesita evidencia

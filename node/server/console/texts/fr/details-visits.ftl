@@ -99,6 +99,7 @@ detail-house-bills-overdue = les connaissements fils d’un connaissement princi
 detail-office-without-manifests = ce bureau ne reçoit pas de manifestes, les marchandises ne sont donc pas contrôlées
 detail-office-with-manifests = ce bureau reçoit désormais des manifestes, les marchandises doivent donc être déclarées
 detail-import-arrived-as-export = son préavis indique une importation, et il est entré par voie terrestre à l’exportation
+detail-alignment-outdated = les enregistrements de { $lane } ont changé depuis ce rapprochement ; la voie les rapproche de nouveau
 detail-join-not-supported = le trafic de { $lane } ne rattache pas cet enregistrement à { $inspection }
 detail-join-scans-limit = { $inspection } a trop de scans
 detail-join-without-evidence = un enregistrement rattaché nécessite des données de contrôle

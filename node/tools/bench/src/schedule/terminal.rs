@@ -70,7 +70,12 @@ impl Terminal {
                 driver.send_external("admin", ExternalBody::Scan(install))?;
             }
         }
-        for placement_command in build::placements([ActorKey::Scheduler(id.clone())]) {
+        for placement_command in build::placements(
+            LANES
+                .map(ActorKey::Lane)
+                .into_iter()
+                .chain([ActorKey::Scheduler(id.clone())]),
+        ) {
             driver.send_as_leader(placement_command)?;
         }
         Ok(Self {
@@ -189,6 +194,9 @@ impl Terminal {
                 },
             };
             self.driver.send_external("gateway", ExternalBody::Scan(record))?;
+        }
+        while let Some(alignment) = self.driver.ledger.alignment_due(LANES[lane], self.driver.now) {
+            self.driver.send_as_actor(ActorKey::Lane(LANES[lane]), alignment)?;
         }
         self.driver.conclude(case.no)?;
         let equipment = case.equipment.clone();

@@ -77,7 +77,11 @@ impl Ledger {
                 let was_reconciling = self.is_rule_active(Rule::ReportsAreReconciled);
                 let was_tracking_releases = self.is_rule_active(Rule::ReleasesCoverOneLoad);
                 let were_goods_due = self.is_rule_active(Rule::GoodsAreDue);
+                let was_aligning = self.aligns_records();
                 self.version = version;
+                if self.aligns_records() && !was_aligning {
+                    self.start_aligning();
+                }
                 if self.is_rule_active(Rule::ScannersBelongToLanes) {
                     self.schedule_lane_check(None);
                 }

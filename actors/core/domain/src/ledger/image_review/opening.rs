@@ -67,8 +67,8 @@ impl Ledger {
                 .cases
                 .get(no)
                 .and_then(|case| Some(self.review_opened_event(no, &case.equipment, self.next_review_task(case)?)));
-            // Defer a release while a scanner record is pending. Interpreting the record requeues the inspection.
-            let can_apply_now = |event: &Event| event.clearance_change() != Some(true) || !self.has_record_in_inbox(no);
+            // Defer a release while a scanner record is pending. Interpreting and aligning it requeues the inspection.
+            let can_apply_now = |event: &Event| event.clearance_change() != Some(true) || !self.awaits_lane_actor(no);
             let settlement = || {
                 self.image_reviews
                     .reviews_of(no)
@@ -129,11 +129,15 @@ impl Ledger {
     /// on the image's scan, or if a restore may have lost its verdict.
     fn stays_released_during_review(&self, case: &Inspection, image: &Image) -> bool {
         let is_supplementary = matches!(image.source, ImageSource::Scan(id) if case.scan(id).is_some_and(|scan| !case.conclusion_uses_scan(scan)));
-        let allowed_by_policy = self.configured_review_policy().is_some_and(|section| section.drive_on);
         case.stage == Stage::Released
             && is_supplementary
-            && (allowed_by_policy || self.examination_stands(case))
+            && self.lets_drive_on(case)
             && !self.is_resubmitted(case, image.source)
+    }
+
+    /// Returns whether a released container keeps its release while a further pass is assessed.
+    pub(in crate::ledger) fn lets_drive_on(&self, case: &Inspection) -> bool {
+        self.configured_review_policy().is_some_and(|section| section.drive_on) || self.examination_stands(case)
     }
 
     /// Returns the reason why the active policy requires a review of `image`, if any. `case` is `None` if the visit has

@@ -4,10 +4,10 @@ use crate::base::id::{Digest, InspectionNo, LaneId, Timestamp};
 use crate::base::version::Rule;
 use crate::freight::equipment::EquipmentId;
 use crate::ledger::Ledger;
+use crate::ledger::scans::legacy::matching::{Sighting, Vehicle, group_into_vehicles};
 use crate::log::transitions::LogPosition;
 use crate::screening::fusion::Verdict;
 use crate::screening::inspection::{Inspection, Stage};
-use crate::screening::join::{Sighting, Vehicle, group_into_vehicles};
 use crate::screening::policy::Tier;
 use crate::sensing::scan::{Scan, is_container_number};
 

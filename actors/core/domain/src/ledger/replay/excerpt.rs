@@ -133,6 +133,13 @@ impl Ledger {
                 evidence,
                 ..
             } => self.check_completion(*inspection, (verdict, evidence), &leaf.event),
+            Event::ChecksChanged { inspection, .. } => {
+                let case = self.require_inspection(*inspection).map_err(describe_refusal)?;
+                match self.due_check_event(case).as_ref() == Some(&leaf.event) {
+                    true => Ok(()),
+                    false => Err("it does not follow from the container's checks".to_owned()),
+                }
+            }
             // The waiver itself is not in the excerpt, because it names other containers.
             Event::ScanWaived { inspection, waived, .. } => {
                 let case = self.require_inspection(*inspection).map_err(describe_refusal)?;
@@ -197,7 +204,7 @@ impl Ledger {
         let mut derived = self.verdict_with_drift(&case, policy, &drifting_charts(verdict));
         if logged_inputs.is_some() {
             // Only the lane's devices are taken from the log.
-            derived.gaps = self.find_gaps(&case, &derived, &recorded, verdict.gaps.clone());
+            derived.set_conclusion_gaps(self.find_gaps(&case, &derived, &recorded, verdict.gaps.clone()));
         }
         match derived == *verdict {
             true => Ok(()),

@@ -187,6 +187,7 @@ impl Ledger {
                 analysis: analysis.clone(),
             },
             Event::EvidenceCompleted { inspection, .. } => ActorBody::CompleteRescan { inspection },
+            Event::RecordsAligned { ref alignment, .. } => ActorBody::Align(Arc::clone(alignment)),
             Event::LaneAdvised { inspection, lane, .. } => ActorBody::Advise { inspection, lane },
             Event::Aborted { inspection, cause, .. } => ActorBody::Abort { inspection, cause },
             // `LookAgain` requests a rescan, and this event grants it.

@@ -169,7 +169,7 @@ impl Ledger {
             .cases
             .get(no)
             .filter(|case| case.has_rescan_order() || case.has_open_gaps() || case.awaits_late_evidence())
-            .filter(|_| !self.has_record_in_inbox(no))?;
+            .filter(|_| !self.awaits_lane_actor(no))?;
         let ((policy_digest, active_policy), evidence_indices) =
             (self.policy()?, case.completed_evidence_set(is_eligible));
         let evidence = case.evidence_at(&evidence_indices);

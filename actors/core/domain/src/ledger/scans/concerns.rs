@@ -1,28 +1,25 @@
 //! Stops every container that a *concern* may belong to: a radiation alarm, a suspicious image or a ticket
 //! with excess mass (invariant P26).
 //!
-//! Whenever a lane's traffic changes, the possible owners of each nearby concern are derived again. New ones get a
-//! notice, and those that are now ruled out lose theirs. The order in which records arrive therefore does not matter.
+//! The lane's alignment names the possible owners. New ones get a notice, and those that it rules out lose theirs.
 //! A concern outlives the case of its record, because a single officer can close that case.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::notices::{Severity, build_notice, is_flagged_by_analyst, reports_radiation};
-use super::traffic::{LaneTraffic, RecordKey, insert_bounded};
-use super::vehicles::LaneView;
+use super::traffic::{RecordKey, insert_bounded};
 use crate::base::codec::{canonical, to_bytes};
-use crate::base::finding::FindingCode;
+use crate::base::finding::{Finding, FindingCode};
 use crate::base::id::{Digest, InspectionNo, LaneId, Timestamp};
 use crate::cluster::alarm::AlarmKey;
 use crate::freight::equipment::EquipmentId;
 use crate::ledger::Ledger;
 use crate::log::event::Event;
 use crate::log::transitions::LogPosition;
+use crate::screening::alignment::{HEADWAY_MIN_MS, VisitRef};
 use crate::screening::fusion::Reason;
 use crate::screening::images::xray_views;
 use crate::screening::inspection::Inspection;
-use crate::screening::join::{Interval, QUEUE_LENGTH_MAX, QUEUE_WAIT_MS, Sighting, Vehicle};
 use crate::screening::policy::Tier;
 use crate::screening::scans::RecordedScan;
 use crate::screening::visit::{Cause, Closure};
@@ -31,8 +28,6 @@ use crate::sensing::scan::{FileKind, PassTiming, Scan, is_container_number};
 
 /// The maximum number of concerns retained per lane: several days of alarms and suspicious images.
 const CONCERNS_MAX: usize = 1_000;
-/// A change of traffic affects at most this many alarms and this many images, the nearest first.
-const AFFECTED_CONCERNS_MAX: usize = 32;
 
 /// A suspicious record.
 #[derive(Debug, Clone, PartialEq)]
@@ -40,14 +35,14 @@ pub(super) struct Concern {
     /// The inspection that first had the record.
     source: InspectionNo,
     /// The record, without its files, names and findings.
-    record: Arc<Scan>,
-    is_from_portal: bool,
+    pub(super) record: Arc<Scan>,
+    pub(super) is_from_portal: bool,
     severity: Severity,
-    received_at: Timestamp,
+    pub(super) received_at: Timestamp,
     /// Whether an officer or a revision has since named a container for an unnumbered record, and that is plausible.
-    is_assigned: bool,
+    pub(super) is_assigned: bool,
     /// The visits that have got its notice.
-    notified: Vec<InspectionNo>,
+    pub(super) notified: Vec<InspectionNo>,
 }
 canonical!(struct Concern { source, record, is_from_portal, severity, received_at, is_assigned, notified });
 
@@ -61,6 +56,8 @@ pub(in crate::ledger) enum TrafficChange {
     NoticeWithdrawn(InspectionNo),
     /// A visit that ends because all its records have moved.
     Identified(Arc<Inspection>),
+    /// A document has confirmed a number that looked misread.
+    Confirmed(InspectionNo),
 }
 
 impl TrafficChange {
@@ -83,6 +80,11 @@ impl TrafficChange {
                 closure: Closure::Identified,
                 ..
             } => Self::Identified(Arc::clone(ledger.cases.get(inspection)?)),
+            Event::Amended { inspection, .. }
+                if ledger.aligns_records() && ledger.cases.get(inspection)?.is_unidentified() =>
+            {
+                Self::Confirmed(inspection)
+            }
             _ => return None,
         })
     }
@@ -104,8 +106,10 @@ impl Ledger {
             }
             Some(TrafficChange::Reviewed(no)) => scans_of(no, &is_flagged_by_analyst),
             Some(TrafficChange::Detached(no, id)) => scans_of(no, &|_, other| other == id),
+            Some(TrafficChange::Confirmed(no)) => scans_of(no, &|_, _| true),
+            Some(TrafficChange::PassStarted(_)) if self.aligns_records() => return,
             Some(TrafficChange::PassStarted(lane)) => {
-                return self.reassess_concerns(position, (lane, position.at), None);
+                return self.legacy_reassess_concerns(position, (lane, position.at), None);
             }
             Some(TrafficChange::NoticeWithdrawn(no)) => {
                 if let Some(case) = self.cases.get(no).filter(|case| case.radiation_alarm().is_none()) {
@@ -131,8 +135,13 @@ impl Ledger {
                 let at = self.timing_of(&scan).lane_time(scan.captured_at);
                 self.revise_concerns(lane, no, &scan);
                 self.add_concern((lane, at), no, scan.id);
-                self.reassess_concerns(position, (lane, at), Some(no));
-                self.reassess_conflicts(lane, at, &scan);
+                if self.aligns_records() {
+                    self.revise_tracked_record(lane, &scan);
+                    self.notify_owners(position, lane, scan.id);
+                } else {
+                    self.legacy_reassess_concerns(position, (lane, at), Some(no));
+                    self.reassess_conflicts(lane, at, &scan);
+                }
             }
         }
     }
@@ -178,7 +187,7 @@ impl Ledger {
         }
     }
 
-    fn concerns_about(&self, scan: &Scan) -> impl Iterator<Item = (&RecordKey, &Concern)> {
+    pub(super) fn concerns_about(&self, scan: &Scan) -> impl Iterator<Item = (&RecordKey, &Concern)> {
         let traffic = scan.origin.lane().and_then(|lane| self.scans.traffic.lanes.get(&lane));
         let concerns = traffic.into_iter().flat_map(|traffic| &traffic.concerns);
         concerns.filter(|(_, concern)| concern.record.id == scan.id)
@@ -252,229 +261,105 @@ impl Ledger {
         })
     }
 
-    /// Updates the notices of the concerns that a change of traffic at lane time `at` may affect. `visit` has the record
-    /// that changed.
-    fn reassess_concerns(
-        &mut self,
-        position: LogPosition,
-        (lane, at): (LaneId, Timestamp),
-        visit: Option<InspectionNo>,
-    ) {
-        let Some(traffic) = self.scans.traffic.lanes.get(&lane).cloned() else {
-            return;
-        };
-        let has_other_sources = self.has_several_sources(lane);
-        let mut affected = Vec::from_iter(traffic.concerns.iter().filter(|(key, concern)| {
-            let is_near =
-                key.0.0.abs_diff(at.0) <= PassTiming::MAX_MS || concern.received_at.0.abs_diff(at.0) <= QUEUE_WAIT_MS;
-            // The time of the changed record may be wrong, and so may that of a concern from a backlog.
-            let may_be_near = (key.0..=concern.received_at).contains(&at)
-                || [key.0, concern.received_at]
-                    .iter()
-                    .any(|time| time.0.abs_diff(position.at.0) <= QUEUE_WAIT_MS);
-            let is_unclaimed = || !concern.is_assigned && self.scans.joined_slots(concern.record.id).next().is_none();
-            match concern.is_from_portal {
-                true => {
-                    is_near || (may_be_near && is_unclaimed()) || visit.is_some_and(|no| concern.notified.contains(&no))
-                }
-                false => (is_near || (may_be_near && is_unclaimed())) && has_other_sources,
-            }
-        }));
-        affected.sort_by_key(|(key, concern)| (!concern.is_from_portal, key.0.0.abs_diff(at.0)));
-        let by_kind = affected.chunk_by(|(_, one), (_, other)| one.is_from_portal == other.is_from_portal);
-        for &(key, concern) in by_kind.flat_map(|kind| kind.iter().take(AFFECTED_CONCERNS_MAX)) {
-            self.reassess_concern(position, (lane, &traffic), *key, concern.clone());
-        }
-    }
-
     pub(super) fn has_several_sources(&self, lane: LaneId) -> bool {
         let is_live = self.lane(lane).is_some_and(|lane| !lane.spec.devices.is_empty());
         self.scanners_of(lane).count() + usize::from(is_live) > 1
     }
 
-    fn reassess_concern(
-        &mut self,
-        position: LogPosition,
-        (lane, traffic): (LaneId, &LaneTraffic),
-        key: RecordKey,
-        mut concern: Concern,
-    ) {
-        let mut containers = self.assess_containers(traffic, key.0, &concern);
-        for (_, slot) in self.scans.slots_of(concern.record.id) {
+    /// Returns the visits that have a concern's record itself, and so need no notice.
+    pub(super) fn holders_of(&self, concern: &Concern) -> Vec<VisitRef> {
+        let slots = self.scans.slots_of(concern.record.id).filter(|(_, slot)| {
             // Another revision may lack the alarm.
             let holder = self
                 .cases
                 .get(slot.inspection)
                 .and_then(|case| Some(Severity::of(case, [case.scan(concern.record.id)?])));
             let is_as_severe = slot.tier > Tier::Release && holder.is_none_or(|own| own.covers(&concern.severity));
-            if slot.revision == concern.record.revision || slot.inspection == concern.source || is_as_severe {
-                containers.insert(slot.inspection, (slot.equipment.clone(), None));
-            }
-        }
-        let about_to_get_record = Vec::from_iter(self.scans.traffic.inbox.visits_of(concern.record.id));
-        for (no, (equipment, apart_ms)) in containers {
-            match (apart_ms, concern.notified.contains(&no)) {
-                (Some(apart_ms), false) if !about_to_get_record.contains(&no) => {
-                    concern.notified.push(no);
-                    self.notify(position, (no, &equipment), (key.1, &concern), apart_ms);
-                }
-                // A withdrawal cannot restore a release while a record awaits interpretation, so it waits too.
-                (None, true) if !self.has_record_in_inbox(no) => {
-                    concern.notified.retain(|other| *other != no);
-                    self.queue_withdrawal(no, key.1);
-                }
-                _ => {}
-            }
-        }
-        self.scans
-            .traffic
-            .lanes
-            .entry(lane)
-            .or_default()
-            .concerns
-            .insert(key, concern);
-    }
-
-    /// Returns the containers that passed around the time of a concern. Each possible owner has its distance from the
-    /// record in milliseconds, and the others are ruled out.
-    fn assess_containers(
-        &self,
-        traffic: &LaneTraffic,
-        at: Timestamp,
-        concern: &Concern,
-    ) -> BTreeMap<InspectionNo, (EquipmentId, Option<u64>)> {
-        let record = &*concern.record;
-        let (scanner, window_ms) = (record.origin.scanner(), self.timing_of(record).window_ms);
-        let during = Interval::around(at, record.clues.span);
-        let view = self.wide_view(traffic, at, scanner, window_ms);
-        let mut owners = self.owners_of_concern(traffic, &view, concern, during);
-        let key = traffic.key_of(record);
-        let is_matched = owners.iter().any(|vehicle| vehicle.is_near(during, window_ms));
-        let at_delivery = key.map_or_else(Vec::new, |key| {
-            self.views_at_delivery(traffic, key, concern.received_at)
+            slot.revision == concern.record.revision || slot.inspection == concern.source || is_as_severe
         });
-        if let Some(key) = key.filter(|_| !is_matched) {
-            for (delivered_at, later) in &at_delivery {
-                let unnumbered = &traffic.unnumbered[&key];
-                owners.extend(self.owners_at_delivery(traffic, later, unnumbered, *delivered_at));
-                if *delivered_at == concern.received_at {
-                    owners.extend(self.passing_at_arrival(traffic, later, unnumbered, *delivered_at));
-                }
-            }
-        }
-        let mut containers = BTreeMap::new();
-        for vehicle in owners {
-            let named = self.containers_on(traffic, vehicle).into_iter();
-            containers.extend(named.map(|(no, number)| (no, (number, Some(vehicle.gap_ms(during))))));
-        }
-        let rule_out_others = |containers: &mut BTreeMap<_, _>, view: &LaneView<'_>| {
-            for sighting in view.vehicles.iter().flat_map(|vehicle| &vehicle.0) {
-                if let Some(number) = traffic.number_of(sighting) {
-                    containers.entry(sighting.visit).or_insert((number.clone(), None));
-                }
-            }
-        };
-        rule_out_others(&mut containers, &view);
-        // A crowded view may omit containers even within the window.
-        if view.is_partial && key.is_some() && concern.is_from_portal {
-            for ((seen_at, no), sighted) in traffic.sightings_around(at, window_ms) {
-                containers
-                    .entry(*no)
-                    .or_insert((sighted.equipment.clone(), Some(seen_at.0.abs_diff(at.0))));
-            }
-        }
-        for (_, later) in &at_delivery {
-            rule_out_others(&mut containers, later);
-        }
-        if let Some(key) = key.filter(|_| concern.is_from_portal) {
-            let is_orphan = !concern.is_assigned && self.is_orphan(traffic, key);
-            if is_orphan || !concern.notified.is_empty() {
-                let passes = self.passes_near_alarm(traffic, key, concern.received_at, &concern.notified, is_orphan);
-                for (no, (number, apart_ms)) in passes {
-                    let (_, known_ms) = containers.entry(no).or_insert((number, None));
-                    *known_ms = known_ms.or(apart_ms);
-                }
-            }
-        }
-        containers
+        slots
+            .map(|(_, slot)| (slot.inspection, slot.equipment.clone()))
+            .collect()
     }
 
-    fn owners_of_concern<'v, 'a>(
-        &self,
-        traffic: &LaneTraffic,
-        view: &'v LaneView<'a>,
-        concern: &Concern,
-        during: Interval,
-    ) -> Vec<&'v Vehicle<'a>> {
-        let (id, scanner) = (concern.record.id, concern.record.origin.scanner());
-        let named = view.vehicles.iter().position(|vehicle| vehicle.has_record(id));
-        let mut owners = Vec::from_iter(named.map(|index| &view.vehicles[index]));
-        let own = owners
-            .iter()
-            .flat_map(|vehicle| &vehicle.0)
-            .find(|item| item.record.is_some_and(|(_, own)| own == id));
-        if let Some(key) = own.map(|sighting| (sighting.at, id)) {
-            owners.extend(
-                view.vehicles
-                    .iter()
-                    .filter(|other| !other.was_seen_by(scanner) && traffic.has_plate_of(other, key)),
-            );
-        }
-        // A number is certain if another device saw that vehicle. A device that reports
-        // the vehicle twice may be repeating its last number.
-        let is_confirmed = owners.first().is_some_and(|vehicle| {
-            let mut records = vehicle.0.iter().filter_map(|item| item.record);
-            vehicle.0.iter().any(|item| item.scanner() != scanner)
-                && records.all(|(device, other)| Some(device) != scanner || other == id)
-        });
-        let unnumbered = traffic
-            .key_of(&concern.record)
-            .filter(|key| !traffic.misread.contains_key(key));
-        if is_confirmed && (unnumbered.is_none() || concern.is_assigned) {
-            return owners;
-        }
-        let window_ms = self.timing_of(&concern.record).window_ms;
-        if let Some(key) = unnumbered.filter(|_| !concern.is_assigned) {
-            owners.extend(self.possible_owners(traffic, view, key, &traffic.unnumbered[&key]));
-            let swapped = Vec::from_iter(view.vehicles.iter().filter(|other| {
-                !other.was_seen_by(scanner)
-                    && owners.iter().any(|owner| {
-                        traffic.is_delivered_out_of_order(owner, other, window_ms) && !traffic.has_plate_of(owner, key)
-                    })
-            }));
-            owners.extend(swapped);
-            let record = (key, &traffic.unnumbered[&key]);
-            owners.extend(self.owners_after_clock_step(traffic, view, record));
-            if owners.iter().all(|owner| !traffic.has_plate_of(owner, key)) {
-                let mistimed = self.delivered_during(traffic, view, record);
-                owners.extend(mistimed.filter(|other| !self.has_unambiguous_record(traffic, view, other, window_ms)));
-            }
-        } else if let Some(index) = named {
-            let neighbours = view.vehicles.iter().enumerate().filter(|(other, vehicle)| {
-                let reach_ms = if other.abs_diff(index) <= QUEUE_LENGTH_MAX {
-                    QUEUE_WAIT_MS
-                } else {
-                    window_ms
-                };
-                vehicle.is_near(during, reach_ms) && view.lacks_record(traffic, vehicle, scanner, window_ms)
-            });
-            owners.extend(neighbours.map(|(_, vehicle)| vehicle));
-        }
-        // A scanner takes one image of a vehicle, whereas a portal can trigger twice.
-        let has_own_image = |sighting: &Sighting<'_>| {
-            let own = self
-                .cases
-                .get(sighting.visit)
-                .and_then(|case| Some((case, case.scan(sighting.record?.1)?)));
-            sighting.scanner() == scanner
-                && own.is_none_or(|(case, scan)| !scan.detached && !case.scan_evidence(scan).is_empty())
+    /// Brings the notices of the concerns about record `id` into line with its logged owners.
+    pub(super) fn notify_owners(&mut self, position: LogPosition, lane: LaneId, id: Digest) {
+        let Some(traffic) = self.scans.traffic.lanes.get(&lane).cloned() else {
+            return;
         };
-        owners
-            .retain(|vehicle| concern.is_from_portal || vehicle.has_record(id) || !vehicle.0.iter().any(has_own_image));
-        owners
+        let Some(record) = traffic.aligned.record(id).filter(|record| record.content.is_concern) else {
+            return;
+        };
+        for (key, concern) in traffic.concerns.iter().filter(|(_, concern)| concern.record.id == id) {
+            let (holders, mut concern) = (self.holders_of(concern), concern.clone());
+            let owners = Vec::from_iter(record.ownership.owners.iter().filter(|owner| !holders.contains(owner)));
+            let is_ruled_out = |no: &mut InspectionNo| {
+                holders.iter().any(|holder| holder.0 == *no)
+                    || (owners.iter().all(|owner| owner.0 != *no) && !self.predates_alignment(*no, key.1))
+            };
+            for no in Vec::from_iter(concern.notified.extract_if(.., is_ruled_out)) {
+                self.queue_withdrawal(no, key.1);
+            }
+            for (no, equipment) in owners {
+                if !concern.notified.contains(no) {
+                    concern.notified.push(*no);
+                    let nearby = traffic
+                        .sightings_around(key.0, PassTiming::MAX_MS)
+                        .map(|(seen, _)| seen);
+                    let apart_ms = nearby
+                        .filter(|seen| seen.1 == *no)
+                        .map(|seen| seen.0.0.abs_diff(key.0.0))
+                        .min();
+                    self.notify(position, (*no, equipment), (key.1, &concern), apart_ms.unwrap_or(0));
+                }
+            }
+            self.scans
+                .traffic
+                .lanes
+                .entry(lane)
+                .or_default()
+                .concerns
+                .insert(*key, concern);
+        }
     }
 
-    fn notify(
+    /// Whether a visit got a notice before the upgrade, which must release nobody.
+    fn predates_alignment(&self, no: InspectionNo, notice: Digest) -> bool {
+        let recorded = self.cases.get(no).and_then(|case| case.scan(notice));
+        recorded.is_some_and(|notice| {
+            self.version_activation()
+                .is_some_and(|upgrade| notice.entry < upgrade.entry)
+        })
+    }
+
+    /// Of two equal images, the one that arrives second counts as the copy. If `scan` is such an image but was captured
+    /// first, the other may be the copy, so its container gets a notice.
+    fn stop_holder_of_later_image(&mut self, no: InspectionNo, scan: &Scan) -> Option<()> {
+        let holder = self.cases.get(self.cases.get(no)?.scan(scan.id)?.copy_of?)?;
+        let later = holder.scans.iter().find(|item| {
+            item.scan.has_same_image_as(scan) && !item.detached && !xray_views(holder.scan_evidence(item)).is_empty()
+        })?;
+        if later.scan.captured_at.millis_since(scan.captured_at) < HEADWAY_MIN_MS
+            || later.scan.origin.scanner() != Some(scan.origin.scanner()?)
+            || holder.is_unidentified()
+            || scan.clues.trial
+        {
+            return None;
+        }
+        let findings = vec![
+            Finding::typed(FindingCode::ScanUnassigned, "record", detail!("image-needs-rescan")),
+            Finding::typed(
+                FindingCode::ImageCopied,
+                "record",
+                detail!("image-captured-earlier", source = no),
+            ),
+        ];
+        let id = Digest::of(&to_bytes(&(later.scan.id, no)));
+        self.queue_notice(holder.no, build_notice(scan, id, findings));
+        Some(())
+    }
+
+    pub(super) fn notify(
         &mut self,
         position: LogPosition,
         (no, equipment): (InspectionNo, &EquipmentId),

@@ -24,6 +24,9 @@ const EXTENDED_DEADLINE_MS: u64 = 30 * 60 * 1000;
 /// in its scanner's [`PassTiming`].
 const DEFAULT_DELIVERY_MS: u64 = 60_000;
 
+/// A record that is older than the latest by more than this is of an earlier pass.
+const SAME_PASS_MS: u64 = 2 * 60 * 1000;
+
 /// A container's latest drive-through.
 #[derive(Clone, Copy)]
 struct LatestPass {
@@ -127,12 +130,19 @@ impl Ledger {
 
     /// Whether enforcing lanes with working sensors could make the checks that a container's conclusion lacks.
     pub(in crate::ledger) fn can_fill_gaps(&self, case: &Inspection) -> bool {
+        self.can_fill_gaps_on(case, |_| true)
+    }
+
+    /// Like [`Self::can_fill_gaps`], with only the lanes that are `eligible`.
+    pub(super) fn can_fill_gaps_on(&self, case: &Inspection, eligible: fn(&Lane) -> bool) -> bool {
         let is_available = |sensor: &Modality| {
             let mut lanes = self
                 .lanes
                 .values()
                 .filter(|lane| lane.spec.terminal == case.terminal && !self.is_observe_only(lane.spec.id));
-            lanes.any(|lane| self.lane_has_sensors(lane, &[*sensor]) && !self.is_sensor_down(lane, sensor))
+            lanes.any(|lane| {
+                eligible(lane) && self.lane_has_sensors(lane, &[*sensor]) && !self.is_sensor_down(lane, sensor)
+            })
         };
         can_store_repeat_pass(case)
             && self
@@ -173,7 +183,7 @@ impl Ledger {
             }
             _ => false,
         };
-        is_measured && !self.awaits_records(case, now)
+        is_measured && !self.awaits_records(case, now) && !self.awaits_lane_actor(case.no)
     }
 
     /// Implements [`Self::awaits_records`].
@@ -198,6 +208,9 @@ impl Ledger {
         if suspicion == Tier::Release && is_being_joined() {
             return true;
         }
+        if suspicion == Tier::Release && self.awaits_due_record(case, pass, now) {
+            return true;
+        }
         self.scanners_without_record(case, pass).any(|scanner| {
             let is_required = self
                 .outstanding_sensors(case, policy)
@@ -208,6 +221,26 @@ impl Ledger {
             // complete the evidence after the conclusion.
             let until_deadline = is_required && case.stage.lane().is_none();
             suspicion <= max_suspicion_to_wait && waited_ms < self.record_timeout_ms(scanner, pass, until_deadline, now)
+        })
+    }
+
+    /// Whether a due device may still deliver its record of `pass`, or have it credited.
+    fn awaits_due_record(&self, case: &Inspection, pass: LatestPass, now: Timestamp) -> bool {
+        let missing = case.missing_due_sensors();
+        let has_delivered = |scanner: &Scanner| {
+            let mut own = case
+                .scans
+                .iter()
+                .filter(|item| item.scan.origin.scanner() == Some(&scanner.spec.id));
+            own.any(|item| {
+                !item.detached && !item.scan.is_notice() && pass.at.millis_since(item.scan.captured_at) <= SAME_PASS_MS
+            })
+        };
+        self.scanners_of(pass.lane).any(|scanner| {
+            missing.iter().any(|sensor| scanner.provides(sensor))
+                && !has_delivered(scanner)
+                && now.millis_since(pass.received_at)
+                    < self.record_timeout_ms(scanner, pass, case.stage.lane().is_none(), now)
         })
     }
 
@@ -248,9 +281,16 @@ impl Ledger {
         let is_behind = scanner
             .delivered_until()
             .is_some_and(|until| until < pass.at.plus_millis(window_ms));
+        // A record is credited only once the lane's slowest device has delivered, which may export in batches.
+        let slowest_ms = || {
+            let delays_ms = self
+                .scanners_of(pass.lane)
+                .map(|other| self.usual_delay_ms(pass.lane, &other.spec.id));
+            delays_ms.max().unwrap_or(0)
+        };
         match (until_deadline, is_working) {
             (true, true) if is_behind => usual_ms.max(EXTENDED_DEADLINE_MS),
-            (true, _) => usual_ms.max(RECORD_DEADLINE_MS),
+            (true, _) => usual_ms.max(RECORD_DEADLINE_MS + slowest_ms()),
             (false, true) => usual_ms,
             (false, false) => 0,
         }

@@ -85,6 +85,7 @@ impl Ledger {
                         ..
                     }
                 );
+                let is_reanalysis = matches!(actor, Actor::Placed { .. }) && !is_from_lane;
                 let live_lane = scan
                     .origin
                     .lane()
@@ -153,6 +154,7 @@ impl Ledger {
                     }
                     _ => {}
                 }
+                let received_at = inbox_part.as_ref().map_or(position.at, |part| part.received_at);
                 if let Some(inbox_part) = inbox_part {
                     self.finish_part(inbox_part, scan);
                 }
@@ -171,7 +173,11 @@ impl Ledger {
                 }
                 if let Some((equipment, scan)) = sighting.filter(|_| self.is_rule_active(Rule::AlarmsAreJoined)) {
                     self.track_scan(position, (no, &equipment), &scan);
+                    if !is_reanalysis {
+                        self.track_record((no, equipment), &scan, received_at);
+                    }
                 }
+                self.resume_visit(no);
             }
             &Event::ScanDetached {
                 inspection,
@@ -195,10 +201,13 @@ impl Ledger {
                 if let Some(existing) = existing.filter(|existing| !existing.is_joined())
                     && let Some(lane) = existing.origin.lane()
                 {
-                    self.recheck_joins(lane, self.timing_of(existing).lane_time(existing.captured_at));
+                    let (at, existing) = (self.timing_of(existing).lane_time(existing.captured_at), existing.id);
+                    self.legacy_recheck_joins(lane, at);
+                    self.require_alignment(lane, existing);
                 }
                 self.apply_to_inspection(position, inspection, actor, event);
             }
+            Event::RecordsAligned { lane, alignment } => self.evolve_alignment(position, *lane, alignment),
             events_outside!(Scanner) => {}
         }
     }

@@ -22,7 +22,7 @@ use crate::ledger::validation::refuse;
 use crate::ledger::{Decision, Ledger};
 use crate::log::event::Event;
 use crate::log::outcome::Answer;
-use crate::screening::join::Interval;
+use crate::screening::alignment::Interval;
 use crate::sensing::scan::{Analysis, CONTAINERS_MAX, FINDINGS_MAX, Scan, placeholder_number};
 
 /// The maximum number of queued parts per scanner. Further records are refused and stay in the gateway's directory.
@@ -64,7 +64,7 @@ pub(super) struct Part {
     scan: Arc<Scan>,
     /// All container numbers in the record. `scan.named` is the number that this part is for.
     numbers: Vec<EquipmentId>,
-    received_at: Timestamp,
+    pub(super) received_at: Timestamp,
 }
 
 canonical!(struct Part { inspection, equipment, scan, numbers, received_at });
@@ -161,6 +161,11 @@ impl Ledger {
     /// Whether a visit has a record that its lane has not interpreted yet.
     pub fn has_record_in_inbox(&self, no: InspectionNo) -> bool {
         self.scans.traffic.inbox.records_of(no).next().is_some()
+    }
+
+    /// Whether a visit must not be released yet, because its lane has a record to interpret or to align.
+    pub fn awaits_lane_actor(&self, no: InspectionNo) -> bool {
+        self.has_record_in_inbox(no) || self.is_alignment_lagging(no)
     }
 
     /// Whether a part of the record with this id is not interpreted yet.

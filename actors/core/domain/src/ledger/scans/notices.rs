@@ -6,7 +6,8 @@ use std::sync::Arc;
 use crate::base::codec::{canonical, to_bytes};
 use crate::base::detail::{Detail, Value};
 use crate::base::finding::{Finding, FindingCode};
-use crate::base::id::{Digest, InspectionNo};
+use crate::base::id::{Digest, InspectionNo, LaneId};
+use crate::freight::equipment::EquipmentId;
 use crate::ledger::Ledger;
 use crate::log::event::Event;
 use crate::screening::gate::Blocker;
@@ -117,6 +118,19 @@ pub(super) fn reports_radiation(code: FindingCode) -> bool {
     )
 }
 
+/// Returns the findings of the notice for a truck on which the devices read different valid numbers.
+pub(super) fn conflict_findings<'a>(lane: LaneId, numbers: impl Iterator<Item = &'a EquipmentId>) -> Vec<Finding> {
+    let conflict = detail!("vehicle-numbers-conflict", lane, numbers = Value::names(numbers));
+    vec![
+        Finding::typed(
+            FindingCode::ScanUnassigned,
+            "record",
+            detail!("vehicle-needs-identification"),
+        ),
+        Finding::typed(FindingCode::NumberConflict, "record", conflict),
+    ]
+}
+
 /// Builds a notice: a scan without files or personal data that refers to the record of `scan`.
 pub(in crate::ledger) fn build_notice(scan: &Scan, id: Digest, findings: Vec<Finding>) -> Scan {
     let mut notice = Scan {
@@ -139,6 +153,9 @@ pub(in crate::ledger) fn build_notice(scan: &Scan, id: Digest, findings: Vec<Fin
 impl Ledger {
     /// Queues a notice ahead of all withdrawals, so that the container is not released in between.
     pub(super) fn queue_notice(&mut self, no: InspectionNo, notice: Scan) {
+        if let Some(waiting) = self.scans.traffic.waiting.get_mut(&no) {
+            waiting.withdrawals.retain(|id| *id != notice.id);
+        }
         let changes = &mut self.scans.traffic.notice_changes;
         changes.retain(|change| *change != NoticeChange::Remove(no, notice.id));
         changes.push_front(NoticeChange::Add(no, Arc::new(notice)));
@@ -153,8 +170,13 @@ impl Ledger {
 
     /// Returns the next pending event that adds or withdraws a notice.
     pub(in crate::ledger) fn next_notice_event(&mut self) -> Option<Event> {
-        while let Some(change) = self.scans.traffic.notice_changes.front() {
-            let event = match change {
+        while let Some(change) = self.scans.traffic.notice_changes.front().cloned() {
+            let event = match &change {
+                // The withdrawal could not restore the release now, and nothing would do so later.
+                NoticeChange::Remove(no, id) if self.aligns_records() && self.awaits_lane_actor(*no) => {
+                    self.scans.traffic.waiting.entry(*no).or_default().withdrawals.push(*id);
+                    None
+                }
                 NoticeChange::Add(no, notice) if self.cases.get(*no).is_some_and(|case| is_saturated(case, notice)) => {
                     None
                 }

@@ -6,8 +6,8 @@
 //! *Lane time* is a record's capture time minus its scanner's configured offset, which makes the times of a lane's
 //! devices comparable.
 
-use super::traffic::{ENTRIES_MAX, LaneTraffic, entries_around, insert_bounded};
-use crate::base::id::{Digest, Timestamp};
+use super::traffic::{ENTRIES_MAX, entries_around, insert_bounded};
+use crate::base::id::Digest;
 use crate::ledger::Ledger;
 use crate::sensing::scan::Scan;
 
@@ -15,22 +15,6 @@ use crate::sensing::scan::Scan;
 pub(super) const SAME_PLATE_MAX: usize = 32;
 /// Records that were delivered together are compared if their stated times differ by at most this.
 const TIME_ERROR_MAX_MS: u64 = 20 * 60 * 1000;
-
-impl LaneTraffic {
-    /// Returns the records within `span_ms` of lane time `at` that share a plate with record `id`, regardless of
-    /// arrival order.
-    pub(super) fn records_with_same_plate(&self, id: Digest, at: Timestamp, span_ms: u64) -> Vec<Digest> {
-        let mut linked = Vec::new();
-        for ((_, later_id), earlier_ids) in entries_around(&self.same_plate, at, span_ms) {
-            if *later_id == id {
-                linked.extend(earlier_ids);
-            } else if earlier_ids.contains(&id) {
-                linked.push(*later_id);
-            }
-        }
-        linked
-    }
-}
 
 impl Ledger {
     /// Returns the records that the lane's other devices captured at about the same time as `scan`, nearest first. Each

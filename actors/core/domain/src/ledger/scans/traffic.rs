@@ -1,5 +1,5 @@
 //! Tracks recent traffic on lanes with installed scanners: sightings of identified containers, and records without a
-//! container number. `concerns` and `joining` match records to sightings. Applies from cluster version 6.
+//! container number. The lane actor aligns the two (`alignment`). Applies from cluster version 6.
 //!
 //! *Lane time* is a record's capture time minus its scanner's configured offset, which makes the times of a lane's
 //! devices comparable.
@@ -7,6 +7,7 @@
 use imbl::{OrdMap, OrdSet, Vector};
 
 use super::Scanner;
+use super::alignment::{AlignedLane, WaitingVisit};
 use super::candidates::{UnassignedKey, UnassignedScan};
 use super::concerns::Concern;
 use super::inbox::Inbox;
@@ -18,9 +19,9 @@ use crate::freight::equipment::EquipmentId;
 use crate::ledger::Ledger;
 use crate::ledger::legacy::nearby_alarms::{Alarm, AlarmMatch};
 use crate::log::transitions::LogPosition;
+use crate::screening::alignment::HEADWAY_MIN_MS;
 use crate::screening::fusion::MAX_DEVICE_CLOCK_SKEW_MS;
 use crate::screening::images::xray_views;
-use crate::screening::join::{Interval, Observation};
 use crate::sensing::evidence::Modality;
 use crate::sensing::scan::{FileKind, PassTiming, Scan, VehicleClues, is_container_number, placeholder_number};
 
@@ -38,14 +39,18 @@ pub(in crate::ledger) struct Traffic {
     /// clearance since.
     pub(in crate::ledger) at_barrier: OrdMap<LaneId, (InspectionNo, Option<EntryNo>)>,
     pub(super) unassigned: OrdMap<UnassignedKey, UnassignedScan>,
+    /// The visits near a record that no alignment has covered yet, or whose release waits for their lane's inbox.
+    pub(super) waiting: OrdMap<InspectionNo, WaitingVisit>,
     pub(super) notice_changes: Vector<NoticeChange>,
     pub(in crate::ledger) pending_alarm_matches: Vector<AlarmMatch>,
     pub(super) join_checks: Vector<JoinCheck>,
     /// The inspections whose evidence a new scan may have completed.
     pub(super) completion_checks: OrdSet<InspectionNo>,
+    /// The inspections whose due checks have just become incomplete or complete.
+    pub(super) due_checks: OrdSet<InspectionNo>,
 }
 
-canonical!(struct Traffic { inbox, lanes, at_barrier, unassigned } besides { notice_changes, pending_alarm_matches, join_checks, completion_checks });
+canonical!(struct Traffic { inbox, lanes, at_barrier, unassigned } besides { waiting, due_checks, notice_changes, pending_alarm_matches, join_checks, completion_checks });
 
 /// The lane time and id of a record.
 pub(in crate::ledger) type RecordKey = (Timestamp, Digest);
@@ -58,7 +63,7 @@ pub(in crate::ledger) struct LaneTraffic {
     /// For each record, the ids of earlier-received records with the same licence plate.
     pub(super) same_plate: OrdMap<RecordKey, Vec<Digest>>,
     /// Only for the records that have any.
-    clues: OrdMap<RecordKey, VehicleClues>,
+    pub(super) clues: OrdMap<RecordKey, VehicleClues>,
     /// The records whose number has a wrong check digit and was not announced, each with the visit opened for that
     /// number. They are both sightings and unnumbered records.
     pub(super) misread: OrdMap<RecordKey, InspectionNo>,
@@ -66,9 +71,10 @@ pub(in crate::ledger) struct LaneTraffic {
     pub(super) concerns: OrdMap<RecordKey, Concern>,
     /// The alarms of cluster version 6, keyed like `concerns`.
     pub(in crate::ledger) alarms: OrdMap<RecordKey, Alarm>,
+    pub(super) aligned: AlignedLane,
 }
 
-canonical!(struct LaneTraffic { sightings, unnumbered, same_plate, alarms } besides { clues, misread, concerns });
+canonical!(struct LaneTraffic { sightings, unnumbered, same_plate, alarms } besides { clues, misread, concerns, aligned });
 
 impl Traffic {
     /// Writes the snapshot section of cluster version 7.
@@ -87,6 +93,22 @@ impl Traffic {
             lane.misread = Canonical::take(from)?;
             lane.concerns = Canonical::take(from)?;
         }
+        Ok(())
+    }
+
+    /// Writes the snapshot section of cluster version 8.
+    pub(in crate::ledger) fn put_alignments(&self, out: &mut Vec<u8>) {
+        for lane in self.lanes.values() {
+            lane.aligned.put(out);
+        }
+        self.waiting.put(out);
+    }
+
+    pub(in crate::ledger) fn take_alignments(&mut self, from: &mut Reader<'_>) -> Result<(), CodecError> {
+        for id in Vec::from_iter(self.lanes.keys().copied()) {
+            self.lanes.entry(id).or_default().aligned = Canonical::take(from)?;
+        }
+        self.waiting = Canonical::take(from)?;
         Ok(())
     }
 }
@@ -124,15 +146,6 @@ impl LaneTraffic {
         let first = (Timestamp(at.0.saturating_sub(span_ms)), InspectionNo(0));
         self.sightings
             .range(first..=(at.plus_millis(span_ms), InspectionNo(u64::MAX)))
-    }
-
-    pub(super) fn observation(&self, key: RecordKey) -> Observation {
-        let clues = self.clues.get(&key).copied().unwrap_or_default();
-        Observation {
-            at: key.0,
-            during: Interval::around(key.0, clues.span),
-            payload_kg: clues.payload_kg,
-        }
     }
 
     /// Returns an unnumbered record's key. The key has to be searched for, because its time was computed from the
@@ -231,12 +244,39 @@ impl Ledger {
         let case = self.cases.get(no).filter(|case| !case.is_exercise());
         if let Some(equipment) = case.map(|case| case.equipment.clone()) {
             self.add_sighting(position, (lane, position.at), (no, &equipment), None);
+            self.track_called_up_truck(position, lane, (no, equipment));
         }
     }
 
     pub(in crate::ledger) fn clear_lane_traffic(&mut self, lane: LaneId) {
+        self.end_lag(lane);
         self.scans.traffic.lanes.remove(&lane);
         self.scans.traffic.at_barrier.remove(&lane);
+    }
+
+    /// Whether visit `no` has the record `id` without any evidence, as when its image is still to come.
+    pub(super) fn lacks_files(&self, no: InspectionNo, id: Digest) -> bool {
+        self.legacy_may_have_lost_files().unwrap_or_else(|| {
+            let case = self.cases.get(no);
+            case.is_some_and(|case| case.scan(id).is_some_and(|scan| case.scan_evidence(scan).is_empty()))
+        })
+    }
+
+    /// Whether a bare image may be the lost file of a record that names another visit than `no`.
+    pub(super) fn may_belong_to_other_record(&self, image: &Scan, no: InspectionNo) -> bool {
+        let traffic = image.origin.lane().and_then(|lane| self.scans.traffic.lanes.get(&lane));
+        let at = self.timing_of(image).lane_time(image.captured_at);
+        let nearby = traffic
+            .into_iter()
+            .flat_map(|traffic| traffic.sightings_around(at, HEADWAY_MIN_MS - 1));
+        let visits = Vec::from_iter(nearby.filter_map(|(&(_, visit), sighted)| {
+            let mut own = sighted
+                .records
+                .iter()
+                .filter(|(scanner, _)| Some(scanner) == image.origin.scanner());
+            own.any(|(_, id)| self.lacks_files(visit, *id)).then_some(visit)
+        }));
+        !visits.is_empty() && !visits.contains(&no)
     }
 
     fn add_sighting(
@@ -273,9 +313,9 @@ impl Ledger {
                 self.scans.traffic.at_barrier.insert(lane, (no, Some(position.entry)));
             }
             self.match_known_alarms(position, (lane, at), (no, equipment));
-            self.recheck_joins(lane, at);
+            self.legacy_recheck_joins(lane, at);
         } else if is_new_record {
-            self.recheck_joins(lane, at);
+            self.legacy_recheck_joins(lane, at);
         }
         // An order to open the barrier is based on one container's clearance, but would also let through a second
         // container on the same trailer. So no container is tracked at the barrier for such a trailer.
@@ -317,6 +357,6 @@ impl Ledger {
                 .unwrap_or_default(),
         };
         insert_bounded(&mut traffic.unnumbered, key, record, ENTRIES_MAX);
-        self.recheck_joins(lane, at);
+        self.legacy_recheck_joins(lane, at);
     }
 }

@@ -497,7 +497,7 @@ impl Ledger {
                     .is_some_and(|last| last.ruling == Ruling::Hold);
                 let examined = !case.targeting.examinations.is_empty();
                 draft.require(&Controls {
-                    review: (case.stage == Stage::UnderReview && !case.awaits_only_analyst())
+                    review: (case.stage == Stage::UnderReview && !case.awaits_routine_steps())
                         || (case.stage == Stage::Held && examined),
                     examine: case.stage == Stage::Held && held_by_ruling && !examined,
                     ..Controls::default()

@@ -7,6 +7,7 @@ use crate::base::codec::canonical;
 use crate::base::id::{CommandNo, Digest, Epoch, InspectionNo, LaneId, PassNo, Sequence};
 use crate::cluster::placement::ActorKey;
 use crate::freight::equipment::EquipmentId;
+use crate::screening::alignment::LaneAlignment;
 use crate::screening::fusion::Verdict;
 use crate::sensing::evidence::Evidence;
 use crate::sensing::scan::{Analysis, Scan};
@@ -142,6 +143,8 @@ pub enum ActorBody {
         /// The new analysis.
         analysis: Analysis,
     },
+    /// Lane: records which containers the lane's records count for. Needs cluster version 8.
+    Align(Arc<LaneAlignment>),
 }
 
 canonical!(enum ActorBody {
@@ -151,7 +154,7 @@ canonical!(enum ActorBody {
     8 => Conclude { inspection, policy, evidence, verdict }, 9 => LookAgain { inspection, policy, verdict },
     10 => Advise { inspection, lane }, 11 => RecordPass { inspection, scan, analysis },
     12 => OpenVisit { equipment }, 13 => ReanalyseScan { inspection, scan, analysis },
-    80 => CompleteRescan { inspection }
+    14 => Align(alignment), 80 => CompleteRescan { inspection }
 });
 
 impl ActorBody {

@@ -87,7 +87,8 @@ impl CommandBody {
             Self::External(ExternalCommand {
                 body: E::Visit(V::RetractExit { .. }),
                 ..
-            }) => Version::V8,
+            })
+            | Self::Actor(ActorCommand { body: A::Align(_), .. }) => Version::V8,
             Self::External(ExternalCommand {
                 body:
                     E::Document(D::RememberColumns(_))

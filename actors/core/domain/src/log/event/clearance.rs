@@ -75,6 +75,7 @@ impl Event {
                 stage.map(|stage| stage == Stage::Released)
             }
             Self::RescanOrdered { .. } | Self::ObservationEnded { .. } => Some(false),
+            Self::ChecksChanged { released, .. } => Some(*released),
             Self::EvidenceCompleted { released, .. } => released.then_some(true),
             Self::ReleaseSuspended { .. } | Self::ScanWaiverRevoked { .. } => Some(false),
             Self::ReleaseResumed { observed, .. } => (!observed).then_some(true),
@@ -109,6 +110,7 @@ impl Event {
             | Self::ScannerInstalled { .. }
             | Self::ScannerRemoved { .. }
             | Self::RecordReceived { .. }
+            | Self::RecordsAligned { .. }
             | Self::Reserved { .. }
             | Self::RulingSealed { .. }
             | Self::RulingsDiffer { .. }

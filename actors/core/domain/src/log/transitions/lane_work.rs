@@ -35,6 +35,8 @@ impl Inspection {
                     self.stage = Stage::Released;
                 }
             }
+            Event::ChecksChanged { released: true, .. } => self.stage = Stage::Released,
+            Event::ChecksChanged { released: false, .. } => self.stage = Stage::UnderReview,
             _ => {}
         }
     }

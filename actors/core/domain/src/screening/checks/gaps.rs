@@ -1,7 +1,7 @@
 //! Records in a verdict which sensors were due and delivered nothing usable (from cluster version 7).
 
 use super::NotMadeReason;
-use crate::base::codec::canonical;
+use crate::base::codec::{Canonical, CodecError, Reader};
 use crate::base::finding::FindingCode;
 use crate::base::id::{DeviceId, LaneId};
 use crate::screening::fusion::{Reason, Verdict};
@@ -24,11 +24,46 @@ pub struct Gap {
     pub modality: Modality,
     /// Whether the container has to be scanned again for it. Always false in the verdict on a single scan.
     pub required: bool,
+    /// Whether the container stays until the sensor has measured it, although the policy does not require it. Never
+    /// true together with `required`, or before cluster version 8.
+    pub due: bool,
     /// The lane and device that should have supplied it, if known.
     pub source: Option<(LaneId, DeviceId)>,
 }
 
-canonical!(struct Gap { modality, required, source });
+/// Takes the place of `required`, which is stored as 0 or 1.
+const DUE_TAG: u8 = 2;
+
+impl Canonical for Gap {
+    fn put(&self, out: &mut Vec<u8>) {
+        self.modality.put(out);
+        out.push(if self.due { DUE_TAG } else { self.required.into() });
+        self.source.put(out);
+    }
+
+    fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
+        let (modality, tag) = (Canonical::take(from)?, u8::take(from)?);
+        if tag > DUE_TAG {
+            return Err(CodecError::UnknownTag { what: "gap", tag });
+        }
+        Ok(Self {
+            modality,
+            required: tag == 1,
+            due: tag == DUE_TAG,
+            source: Canonical::take(from)?,
+        })
+    }
+}
+
+impl Verdict {
+    /// Sets the gaps of a conclusion. A due sensor among them blocks its release.
+    pub fn set_conclusion_gaps(&mut self, gaps: Vec<Gap>) {
+        if gaps.iter().any(|gap| gap.due) {
+            self.block_release();
+        }
+        self.gaps = gaps;
+    }
+}
 
 impl Reason {
     /// Returns the required sensor whose evidence is missing, inconclusive or stale.
@@ -95,6 +130,7 @@ impl Inspection {
         let mut gaps = due;
         gaps.retain_mut(|gap| {
             gap.required = required.contains(&gap.modality);
+            gap.due &= !gap.required && self.is_unmeasured(gap.modality);
             gap.required || (is_lacking(gap.modality) && !is_skipped(gap.modality))
         });
         for modality in required {
@@ -102,6 +138,7 @@ impl Inspection {
                 gaps.push(Gap {
                     modality,
                     required: true,
+                    due: false,
                     source: None,
                 });
             }

@@ -70,6 +70,7 @@ pub(crate) struct Measurements<'a> {
     case: &'a Inspection,
     policy: Option<&'a Policy>,
     required: Vec<Modality>,
+    due: Vec<Modality>,
     /// Usable evidence first, then that of opaque loads. Within each group, the latest comes first.
     items: Vec<Measurement<'a>>,
 }
@@ -113,6 +114,7 @@ impl<'a> Measurements<'a> {
             case,
             policy,
             required,
+            due: case.due_sensors(),
             items,
         }
     }
@@ -153,6 +155,22 @@ impl<'a> Measurements<'a> {
 
     fn usable(&self) -> impl Iterator<Item = &Measurement<'a>> {
         self.items.iter().filter(|item| item.problem.is_none())
+    }
+
+    /// Returns whether `sensor` has done what it can: another scan would show no more.
+    pub(super) fn has_measured(&self, sensor: Modality) -> bool {
+        self.best(sensor).is_some_and(|best| {
+            !mutant!(CheckPassesByDefault, None, best.problem).is_some_and(NotMadeReason::is_caused_by_lane)
+        }) || (sensor == Modality::Ocr && self.has_illegible_number())
+    }
+
+    /// Returns whether a working camera has seen the container, and could not read its number.
+    fn has_illegible_number(&self) -> bool {
+        let mut reads = self.items.iter().filter(|item| item.evidence.modality == Modality::Ocr);
+        reads.any(|item| {
+            item.problem == Some(NotMadeReason::Unreadable)
+                && item.scan.is_none_or(|scan| self.case.flaw_of(scan).is_none())
+        })
     }
 
     /// Returns a check that passes if `sensor` has delivered usable evidence, whatever that evidence shows.
@@ -196,6 +214,7 @@ impl<'a> Measurements<'a> {
 
     pub(super) fn check(&self, sensor: Modality) -> Check {
         let mut check = self.outcome(sensor);
+        check.required |= self.due.contains(&sensor) && !self.has_measured(sensor);
         let is_cited =
             |item: &&Measurement<'_>| item.evidence.modality == sensor && check.evidence.contains(&item.position);
         let cited = self.items.iter().find(is_cited);
@@ -311,6 +330,11 @@ impl<'a> Measurements<'a> {
             .filter(|item| item.scan.is_none_or(|scan| scan.scan.named == case.equipment));
         match (camera.state, numbered.next(), self.usable().next()) {
             (CheckState::Passed, ..) => passed(camera),
+            (CheckState::NotMade(_), Some(item), _)
+                if self.due.contains(&Modality::Ocr) && self.has_illegible_number() =>
+            {
+                passed(item.cited_in(camera))
+            }
             (CheckState::NotApplicable, Some(item), _) => passed(item.cited_in(camera)),
             (CheckState::NotApplicable, None, Some(item)) => item
                 .cited_in(camera)

@@ -3,6 +3,7 @@
 //! connect over gRPC, with devices that write files, and with both kinds on one lane.
 
 mod checks;
+mod due_devices;
 mod failed_checks;
 mod inbox;
 mod joining;
@@ -201,6 +202,17 @@ impl Site {
                 window_ms: None,
             },
         );
+    }
+
+    fn change_duty(&mut self, sensor: Modality, change: DutyChange) {
+        let devices = LANES.into_iter().flat_map(|lane| self.ledger.measuring_devices(lane));
+        for device in Vec::from_iter(devices.filter(|device| device.sensors == [sensor])) {
+            change_duty(self, device.id, change);
+        }
+    }
+
+    fn make_optional(&mut self, sensor: Modality) {
+        self.change_duty(sensor, DutyChange::MakeOptional);
     }
 
     fn change_policy(&mut self, change: impl FnOnce(&mut Policy)) {
@@ -422,6 +434,7 @@ impl Site {
             }
             let task = self.ledger.records_to_interpret(lane).next().unwrap();
             self.interpret(lane, task).unwrap();
+            align(self, lane);
         }
     }
 
@@ -526,9 +539,19 @@ impl Site {
 
     /// Simulates the pending work of the lanes, the fusion shards and the leader.
     fn run_actors(&mut self) {
+        self.run_each_actor();
+        // A reanalysis can change what a lane has aligned.
+        while LANES.iter().any(|lane| self.ledger.has_unaligned_record(*lane)) {
+            self.run_each_actor();
+        }
+    }
+
+    fn run_each_actor(&mut self) {
         for lane in LANES {
-            while let Some(join) = Vec::from_iter(self.ledger.joins_due(lane, self.now).take(1)).pop() {
+            align(self, lane);
+            while let Some(join) = self.ledger.joins_due(lane, self.now).into_iter().next() {
                 self.interpret(lane, join).unwrap();
+                align(self, lane);
             }
         }
         for case in self.open_cases() {
@@ -674,8 +697,7 @@ impl Site {
 
     fn cases_awaiting_officer(&self) -> Vec<String> {
         let cases = self.open_cases().into_iter();
-        let stopped =
-            cases.filter(|case| matches!(case.stage, Stage::UnderReview | Stage::Held) && !case.awaits_only_analyst());
+        let stopped = cases.filter(|case| self.ledger.awaits_officer(case, self.now));
         stopped.map(|case| case.equipment.to_string()).collect()
     }
 

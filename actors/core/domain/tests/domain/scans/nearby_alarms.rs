@@ -29,7 +29,10 @@ fn install_portal(port: &mut Port, lane: LaneId, offset_ms: Option<i64>, window_
         offset_ms,
         window_ms,
     };
-    port.external("ana", ExternalBody::Scan(install))
+    let answer = port.external("ana", ExternalBody::Scan(install))?;
+    // A due portal would stop every truck that lacks a record, with or without an alarm.
+    change_duty(port, "portal".parse().unwrap(), DutyChange::MakeOptional);
+    Ok(answer)
 }
 
 /// Creates a port that requires only an X-ray image and has a portal on the X-ray scanner's lane.
@@ -112,6 +115,7 @@ fn portal_record_with(
             analysis,
         },
     );
+    align_all(port);
     equipment.to_string()
 }
 
@@ -126,6 +130,7 @@ fn x_ray(port: &mut Port, container: &str, captured_at: Timestamp) {
         ..scan_record(port, 0, container)
     };
     submit(port, &scan, CLEAN);
+    align_all(port);
 }
 
 fn is_stopped_for_radiation(port: &Port, container: &str) -> bool {
@@ -201,6 +206,7 @@ fn alarm_applies_only_on_same_lane_even_beyond_its_window() {
                     false => x_ray(&mut port, CONTAINER, now),
                 }
             }
+            port.wait(3 * 60 * 1000);
             assert_eq!(
                 run_pipeline(&mut port, CONTAINER) != Stage::Released,
                 is_stopped,
@@ -230,7 +236,10 @@ fn an_alarm_stops_a_container_whose_pass_on_the_same_lane_is_live() {
     run_pipeline(&mut port, CONTAINER);
     let now = port.ledger.now();
     portal_record(&mut port, 1, now, true);
-    assert_eq!(port.pass(CONTAINER, SCANNING_LANE), Ok(Stage::UnderReview));
+    assert_eq!(port.pass(CONTAINER, SCANNING_LANE), Err(RefusalReason::EvidenceChanged));
+    align_all(&mut port);
+    let no = port.case(CONTAINER).no;
+    port.conclude(no).unwrap();
     assert!(is_stopped_for_radiation(&port, CONTAINER));
     port.assert_consistent();
 }

@@ -145,6 +145,7 @@ fn a_rival_is_still_not_joined_after_a_faulty_record_has_lapsed() {
 fn a_release_names_the_silent_optional_device_even_after_the_visit() {
     for is_gate_scan in [false, true] {
         for_each_transport(ALL_TRANSPORTS, |site| {
+            site.make_optional(Weighbridge);
             if is_gate_scan {
                 site.enable_gate_scanning();
             }
@@ -237,6 +238,7 @@ fn an_image_of_another_container_leaves_the_check_open() {
     site.declare_default_cargo(OTHER_CONTAINER);
     site.drive(CONTAINER);
     site.reassign_first_scan(CONTAINER, OTHER_CONTAINER);
+    site.advance(JOIN_WAIT_MS);
     assert_eq!(check(&site, CheckKind::Image).state, NotMade(NotMadeReason::Ambiguous));
     site.release("ana", CONTAINER, false).unwrap();
     assert!(!site.may_leave(CONTAINER));
@@ -326,6 +328,7 @@ fn the_headline_of_a_queued_container_shows_an_inherited_radiation_alarm() {
 fn a_rescan_after_an_unreadable_image_waits_for_the_weighing() {
     for is_image_defective in [false, true] {
         let mut site = Site::new(Transport::Files);
+        site.make_optional(Weighbridge);
         site.declare_default_cargo(CONTAINER);
         site.drive_with(
             &[CONTAINER],
@@ -379,6 +382,7 @@ fn a_pending_join_outlasts_a_busy_lane() {
     site.write_record(Radiography, &[CONTAINER], now, Load::default());
     site.write_record(Weighbridge, &[], now, Load::default());
     site.wait(8 * MINUTE_MS);
+    align(&mut site, LANE);
     assert!(!site.ledger.is_ready_to_conclude(&site.case(CONTAINER), site.now));
     site.run_actors();
     assert_eq!(site.conclusion_sensors(CONTAINER), SENSORS);
@@ -428,7 +432,7 @@ fn a_device_that_keeps_missing_checks_gets_one_alarm() {
     for missed in 1..=12 {
         site.declare_default_cargo(&container(missed));
         site.drive_with(&[&container(missed)], without(Weighbridge));
-        site.advance(2 * MINUTE_MS);
+        site.advance(6 * MINUTE_MS);
         assert_eq!(
             site.ledger.alarms().get(&key).map(|alarm| alarm.times),
             (missed >= 8).then_some(1)
@@ -461,6 +465,7 @@ fn a_release_with_an_unpassed_check_is_listed_until_the_container_leaves() {
         Vec::from_iter(checks.iter().map(|check| (check.kind, check.state)))
     };
     let mut site = Site::new(Transport::Files);
+    site.make_optional(Weighbridge);
     site.declare_default_cargo(CONTAINER);
     drive_and_wait(&mut site, without(Weighbridge));
     assert_eq!(unpassed(&site, CONTAINER), [], "it still waits for its analyst");

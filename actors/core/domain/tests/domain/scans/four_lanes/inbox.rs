@@ -315,6 +315,7 @@ fn pending_records_and_joins_survive_restore() {
 fn record_with_lost_files_is_analysed_when_resubmitted() {
     for load in [Load::default(), SUSPICIOUS_LOAD] {
         let mut site = Site::without_image_review();
+        site.make_optional(Weighbridge);
         site.declare_default_cargo(CONTAINER);
         site.write_record(Radiation, &[CONTAINER], site.now, Load::default());
         let image = site.store_in_inbox(Radiography, &[CONTAINER], load);

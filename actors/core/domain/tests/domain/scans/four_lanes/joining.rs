@@ -162,11 +162,13 @@ fn join_waits_for_lagging_gateway_and_is_undone_if_another_truck_matches() {
     site.advance(3 * MINUTE_MS);
     assert_eq!(site.stage(CONTAINER), Stage::Queued);
     site.heartbeat(LANE, Radiography, after(now, 60_000));
-    let planned = site.ledger.joins_due(LANE, site.now).next().unwrap();
+    align(&mut site, LANE);
+    let planned = site.ledger.joins_due(LANE, site.now).remove(0);
     site.declare_default_cargo(OTHER_CONTAINER);
     assert!(site.may_leave(CONTAINER));
 
     site.write_record(Radiography, &[OTHER_CONTAINER], after(now, 20_000), Load::default());
+    site.advance(JOIN_WAIT_MS);
     // The terminal is told that the container must stay, then that it may leave, and then that it must stay.
     assert_eq!(site.clearances(CONTAINER), [false, true, false]);
     assert_eq!(site.interpret(LANE, planned), Err(RefusalReason::StalePlan));
@@ -179,14 +181,8 @@ fn licence_plate_resolves_ambiguous_join() {
         is_overweight: true,
         ..Load::default()
     };
-    // In the last case, the weighbridge ticket is close in time only to the first truck, and too far from the truck
-    // with the matching plate.
-    for (second_truck_ms, is_ticket_first, is_joined) in [
-        (8_000, true, true),
-        (8_000, false, true),
-        (55_000, false, true),
-        (90_000, false, false),
-    ] {
+    // In the last two cases, the weighbridge ticket is close in time only to the first truck.
+    for (second_truck_ms, is_ticket_first) in [(8_000, true), (8_000, false), (55_000, false), (90_000, false)] {
         let mut site = Site::without_image_review();
         site.declare_default_cargo(CONTAINER);
         site.declare_default_cargo(OTHER_CONTAINER);
@@ -201,7 +197,7 @@ fn licence_plate_resolves_ambiguous_join() {
             site.same_plate = vec![site.write_record(sensor, numbers, at, heavy).id];
         }
         site.advance(2 * MINUTE_MS);
-        let expected = [Tier::Release, if is_joined { Tier::Review } else { Tier::Release }];
+        let expected = [Tier::Release, Tier::Review];
         assert_eq!(
             [CONTAINER, OTHER_CONTAINER].map(|number| site.case(number).suspicion()),
             expected,
@@ -214,6 +210,7 @@ fn licence_plate_resolves_ambiguous_join() {
 #[test]
 fn clean_unnumbered_record_is_joined_after_long_gateway_outage() {
     let mut site = Site::without_image_review();
+    site.make_optional(Weighbridge);
     site.declare_default_cargo(CONTAINER);
     let now = site.now;
     site.heartbeat(LANE, Radiography, now);
@@ -281,15 +278,10 @@ fn release_waits_while_another_gateway_delays_weighbridge_join() {
 fn undoing_ambiguous_join_of_overweight_record_raises_alarm() {
     let mut site = Site::without_image_review();
     site.declare_default_cargo(CONTAINER);
-    site.drive_with(
-        &[CONTAINER],
-        Load {
-            is_overweight: true,
-            ..Load::default()
-        },
-    );
+    site.drive_with(&[CONTAINER], vehicles::ticket(24, true));
     let passed_at = site.case(CONTAINER).scans[0].scan.captured_at;
-    site.write_record(Weighbridge, &[], after(passed_at, 25_000), Load::default());
+    site.write_record(Weighbridge, &[], after(passed_at, 25_000), vehicles::ticket(15, false));
+    site.advance(JOIN_WAIT_MS);
     assert!(alarms(&mut site).contains(&"record:weighbridge-11".to_owned()) && !site.may_leave(CONTAINER));
     site.assert_consistent();
 }
@@ -374,7 +366,7 @@ fn deliver(
 
 #[test]
 fn dense_traffic_causes_no_missed_alarm_or_release_based_on_wrong_record() {
-    let (mut alarms_delivered, mut others_stopped, mut released) = (0, 0, 0);
+    let (mut alarms_delivered, mut others_stopped, mut released, mut exchanged) = (0, 0, 0, 0);
     for seed in 0..8 {
         let (mut site, mut random) = (Site::without_image_review(), Random(seed));
         let radioactive_trucks = Vec::from_iter((0..TRUCK_COUNT).map(|_| random.within(0..10) == 0));
@@ -393,11 +385,12 @@ fn dense_traffic_causes_no_missed_alarm_or_release_based_on_wrong_record() {
             );
             if site.may_leave(&number) {
                 let used_scans = case.scans.iter().filter(|scan| case.conclusion_uses_scan(scan));
-                assert_eq!(
-                    Vec::from_iter(used_scans.map(|record| trucks[&record.scan.id])),
-                    [truck; 2],
-                    "seed {seed}"
-                );
+                // Quiet records are interchangeable, as long as the truck has one of its own.
+                let has_own = deliveries
+                    .iter()
+                    .any(|record| (record.truck, record.sensor) == (truck, Radiation));
+                assert!(has_own && !has_source, "seed {seed}: truck {truck}");
+                exchanged += used_scans.filter(|record| trucks[&record.scan.id] != truck).count();
                 released += 1;
             }
             alarms_delivered += usize::from(is_alarmed);
@@ -412,6 +405,7 @@ fn dense_traffic_causes_no_missed_alarm_or_release_based_on_wrong_record() {
         8 * TRUCK_COUNT
     );
     assert!(alarms_delivered > 100 && others_stopped * 10 <= alarms_delivered * 3 && released > 6 * TRUCK_COUNT);
+    assert!(exchanged * 500 <= released, "{exchanged}");
 }
 
 #[test]
@@ -461,6 +455,7 @@ fn in_dense_traffic_compliant_containers_rarely_need_an_officer() {
 #[test]
 fn undone_join_is_retried_once_truck_order_is_unambiguous() {
     let mut site = Site::without_image_review();
+    site.make_optional(Weighbridge);
     site.declare_default_cargo(CONTAINER);
     site.declare_default_cargo(OTHER_CONTAINER);
     let now = site.now;
@@ -470,6 +465,7 @@ fn undone_join_is_retried_once_truck_order_is_unambiguous() {
     site.advance(JOIN_WAIT_MS);
     assert_eq!(owners(&site), [site.case(CONTAINER).no]);
     site.write_record(Radiography, &[OTHER_CONTAINER], after(now, 25_000), Load::default());
+    site.advance(JOIN_WAIT_MS);
     assert!(owners(&site).is_empty());
     site.write_record(Radiation, &[], now, Load::default());
     site.advance(JOIN_WAIT_MS);

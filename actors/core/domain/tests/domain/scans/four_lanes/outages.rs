@@ -27,7 +27,7 @@ fn time_out_portal_record(site: &mut Site) -> Timestamp {
         (site.stage(CONTAINER), site.instruction(CONTAINER)),
         (Stage::Queued, Some(Instruction::Wait))
     );
-    site.advance(MINUTE_MS);
+    site.advance(MINUTE_MS + 1000);
     assert_eq!(release_blockers(site, CONTAINER), [Blocker::MissingEvidence]);
     site.case(CONTAINER).scans[0].scan.captured_at
 }
@@ -113,6 +113,7 @@ fn a_gateway_that_is_catching_up_extends_the_deadline_to_half_an_hour() {
 #[test]
 fn a_lost_optional_record_only_delays_the_release() {
     let mut site = Site::without_image_review();
+    site.make_optional(Weighbridge);
     site.declare_default_cargo(CONTAINER);
     site.drive_with(
         &[CONTAINER],
@@ -335,6 +336,7 @@ fn rescan_command_and_event_encodings_are_stable() {
 fn rescan_has_same_optional_device_timeout_as_first_pass() {
     for failed_sensor in [None, Some(Weighbridge)] {
         let mut site = Site::without_image_review();
+        site.make_optional(Weighbridge);
         site.declare_default_cargo(CONTAINER);
         site.drive(CONTAINER);
         site.refer(CONTAINER, Channel::Scan).unwrap();
@@ -367,6 +369,7 @@ fn rescan_has_same_optional_device_timeout_as_first_pass() {
 fn rescan_completes_when_awaited_optional_device_is_removed_or_reconfigured() {
     for change in [None, Some((LANES[1], Weighbridge)), Some((LANE, Ocr))] {
         let mut site = Site::without_image_review();
+        site.make_optional(Weighbridge);
         site.declare_default_cargo(CONTAINER);
         site.drive(CONTAINER);
         site.refer(CONTAINER, Channel::Scan).unwrap();

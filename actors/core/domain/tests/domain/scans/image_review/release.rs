@@ -132,7 +132,10 @@ fn release_before_scan_does_not_override_scan_conclusion() {
             read_image(&mut port, Clear);
         }
         // The portal measured nothing either, so the analyst does not count as one of the two people.
-        assert_eq!(release_blockers(&port, CONTAINER), [Blocker::OpaqueLoad]);
+        assert_eq!(
+            release_blockers(&port, CONTAINER),
+            [Blocker::MissingEvidence, Blocker::OpaqueLoad]
+        );
     }
 }
 

@@ -188,7 +188,12 @@ fn a_suspension_stops_all_containers_at_once_and_is_logged_in_batches() {
     }
     site.run_actors();
     waive(&mut site, &Vec::from_iter(numbers.iter().map(String::as_str)));
+    // The lane's next alignment would log the second batch.
+    site.lanes_are_stalled = true;
     let alarm = alarm_without_owner(&mut site);
+    let task = site.ledger.records_to_interpret(LANE).next().unwrap();
+    site.interpret(LANE, task).unwrap();
+    site.lanes_are_stalled = false;
     assert_eq!(released_count(&site), 20);
     assert!(numbers.iter().all(|number| !site.may_leave(number)));
     assert_eq!(from_bytes::<Ledger>(&to_bytes(&site.ledger)).as_ref(), Ok(&site.ledger));

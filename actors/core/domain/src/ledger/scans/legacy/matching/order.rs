@@ -4,10 +4,8 @@
 //! next device, and that later records may belong to later vehicles than their times suggest. A vehicle without a
 //! record suggests the opposite.
 
-use super::{Observation, Tolerance, Vehicle};
+use super::{Observation, QUEUE_WAIT_MS, Tolerance, Vehicle};
 
-/// How long an ordinary queue delays a vehicle between two devices.
-pub(crate) const QUEUE_WAIT_MS: u64 = 5 * 60 * 1000;
 /// How many vehicles fit between two devices of a lane.
 pub(crate) const QUEUE_LENGTH_MAX: usize = 4;
 
@@ -61,7 +59,6 @@ pub(crate) fn displaced_owners(
     vehicles: &[&Vehicle<'_>],
     tolerance: Tolerance,
 ) -> Vec<usize> {
-    mutant!(AlarmStopsNearestOnly, return Vec::new());
     let places = pair_in_order(records, vehicles, tolerance.window_ms);
     let is_repeat = |at: usize| {
         at > 0 && places[at - 1].is_paired && records[at].may_repeat(&records[at - 1], tolerance.duplicate_window_ms)

@@ -7,43 +7,12 @@ mod mass;
 mod order;
 
 pub(crate) use self::mass::{ExpectedMass, overloaded_vehicles};
-pub(crate) use self::order::{QUEUE_LENGTH_MAX, QUEUE_WAIT_MS, displaced_owners, owner_without_repeats};
+pub(crate) use self::order::{QUEUE_LENGTH_MAX, displaced_owners, owner_without_repeats};
 use crate::base::id::{DeviceId, Digest, InspectionNo, Timestamp};
-use crate::sensing::scan::TimeSpan;
-
-/// Two trucks are assumed not to pass one device within this time.
-pub(crate) const HEADWAY_MIN_MS: u64 = 4_000;
+pub(crate) use crate::screening::alignment::{HEADWAY_MIN_MS, Interval, QUEUE_WAIT_MS};
 
 /// Two weighings that differ by more than this are of different vehicles.
 const REWEIGHING_TOLERANCE_KG: u32 = 500;
-
-/// The lane times between which a vehicle was at a device.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Interval {
-    pub(crate) from: Timestamp,
-    pub(crate) until: Timestamp,
-}
-
-impl Interval {
-    pub(crate) fn around(at: Timestamp, span: TimeSpan) -> Self {
-        mutant!(IntervalIsInstant, return Self::instant(at));
-        Self {
-            from: Timestamp(at.0.saturating_sub(span.before_ms.into())),
-            until: at.plus_millis(span.after_ms.into()),
-        }
-    }
-
-    pub(crate) fn instant(at: Timestamp) -> Self {
-        Self { from: at, until: at }
-    }
-
-    /// Returns the time between two intervals, or 0 if they overlap.
-    pub(crate) fn gap_ms(self, other: Self) -> u64 {
-        self.from
-            .millis_since(other.until)
-            .max(other.from.millis_since(self.until))
-    }
-}
 
 /// A device's record that has no container number.
 #[derive(Debug, Clone, Copy)]
@@ -297,8 +266,7 @@ pub(crate) fn match_by_time(
     let candidates = Vec::from_iter(records.iter().enumerate().filter_map(|(record, &observation)| {
         let is_near = |vehicle: &Vehicle<'_>| vehicle.is_near(observation.during, tolerance.window_ms);
         let first = vehicles.iter().position(is_near)?;
-        // Production builds use the last argument of `mutant!`. The one before it is a bug for mutation tests.
-        let last = mutant!(JoinTakesFirstCandidate, first, vehicles.iter().rposition(is_near)?);
+        let last = vehicles.iter().rposition(is_near)?;
         Some(Candidates {
             record,
             observation,

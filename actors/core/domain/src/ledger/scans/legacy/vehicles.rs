@@ -3,17 +3,17 @@
 
 use std::collections::BTreeMap;
 
-use super::Scanner;
+use super::matching::{
+    HEADWAY_MIN_MS, Interval, QUEUE_WAIT_MS, Sighting, Vehicle, group_into_vehicles, merge_vehicles, unexplained_reads,
+};
 use super::owners::DELIVERY_WINDOWS;
-use super::traffic::{LaneTraffic, RecordKey, UnnumberedRecord, entries_around};
 use crate::base::id::{DeviceId, Digest, InspectionNo, Timestamp};
 use crate::freight::equipment::EquipmentId;
 use crate::ledger::Ledger;
-use crate::screening::join::{
-    HEADWAY_MIN_MS, Interval, QUEUE_WAIT_MS, Sighting, Vehicle, group_into_vehicles, merge_vehicles, unexplained_reads,
-};
+use crate::ledger::scans::Scanner;
+use crate::ledger::scans::traffic::{LaneTraffic, RecordKey, UnnumberedRecord, entries_around};
 use crate::sensing::evidence::Modality;
-use crate::sensing::scan::{MISREAD_CHARS_MAX, PassTiming, Scan, edit_distance};
+use crate::sensing::scan::{MISREAD_CHARS_MAX, PassTiming, edit_distance};
 
 /// The maximum number of records, and of sightings, in a view.
 const VIEW_ENTRIES_MAX: usize = 200;
@@ -105,7 +105,6 @@ impl Ledger {
         window_ms: u64,
     ) -> LaneView<'a> {
         let mut view = self.lane_view(traffic, (at, PassTiming::MAX_MS), scanner, window_ms);
-        mutant!(NumbersFormVehicles, return view);
         let provides = |sighting: &Sighting<'_>, sensor| {
             sighting
                 .scanner()
@@ -210,7 +209,6 @@ impl Ledger {
             sightings.iter().copied().filter(|item| !is_stray(item)).collect(),
             window_ms,
         );
-        mutant!(NumbersFormVehicles, return vehicles);
         // A distant record may be of a second pass. It must not displace its device's record of the first one, which has
         // a wrong number if nobody expects that number and no other device read it.
         let displaces_record = |distant: &Sighting<'_>, one: &Sighting<'_>| {
@@ -256,30 +254,10 @@ impl Ledger {
 
     /// Whether a sighting's record lacks its files, which may be those of an unnumbered record at lane time `at`.
     pub(super) fn may_have_lost_files(&self, sighting: &Sighting<'_>, at: Timestamp) -> bool {
-        if let Some(may_have) = self.legacy_may_have_lost_files() {
-            return may_have;
-        }
-        let evidence = self
-            .cases
-            .get(sighting.visit)
-            .and_then(|case| Some(case.scan_evidence(case.scan(sighting.record?.1)?)));
-        sighting.at.0.abs_diff(at.0) < HEADWAY_MIN_MS && evidence.is_some_and(|evidence| evidence.is_empty())
-    }
-
-    /// Whether a bare image may be the lost file of a record that names another visit than `no`.
-    pub(super) fn may_belong_to_other_record(&self, image: &Scan, no: InspectionNo) -> bool {
-        let Some(traffic) = image.origin.lane().and_then(|lane| self.scans.traffic.lanes.get(&lane)) else {
-            return false;
-        };
-        let (at, scanner) = (
-            self.timing_of(image).lane_time(image.captured_at),
-            image.origin.scanner(),
-        );
-        let view = self.lane_view(traffic, (at, HEADWAY_MIN_MS), scanner, HEADWAY_MIN_MS);
-        let sightings = view.vehicles.iter().flat_map(|vehicle| &vehicle.0);
-        let incomplete = sightings.filter(|item| item.scanner() == scanner && self.may_have_lost_files(item, at));
-        let visits = Vec::from_iter(incomplete.map(|item| item.visit));
-        !visits.is_empty() && !visits.contains(&no)
+        sighting.at.0.abs_diff(at.0) < HEADWAY_MIN_MS
+            && sighting
+                .record
+                .is_some_and(|(_, id)| self.lacks_files(sighting.visit, id))
     }
 
     /// Whether a sighting's record still belongs to the visit that it named.

@@ -3,16 +3,16 @@
 
 use std::collections::BTreeMap;
 
-use super::traffic::{LaneTraffic, RecordKey, UnnumberedRecord, entries_around};
+use super::matching::{
+    HEADWAY_MIN_MS, Interval, QUEUE_LENGTH_MAX, QUEUE_WAIT_MS, Sighting, Vehicle, displaced_owners,
+    owner_without_repeats,
+};
 use super::vehicles::LaneView;
 use crate::base::finding::FindingCode;
 use crate::base::id::{DeviceId, Digest, InspectionNo, Timestamp};
 use crate::freight::equipment::EquipmentId;
 use crate::ledger::Ledger;
-use crate::screening::join::{
-    HEADWAY_MIN_MS, Interval, QUEUE_LENGTH_MAX, QUEUE_WAIT_MS, Sighting, Vehicle, displaced_owners,
-    owner_without_repeats,
-};
+use crate::ledger::scans::traffic::{LaneTraffic, RecordKey, UnnumberedRecord, entries_around};
 use crate::sensing::scan::{MISREAD_CHARS_MAX, edit_distance};
 
 /// A record normally reaches the ledger within this many windows of its vehicle's pass.

@@ -4,17 +4,17 @@
 //! Each vehicle that the record may contradict gets a copy, which the lane interprets like a joined record. A copy can
 //! stop a container, but never passes its check.
 
-use super::inbox::RecordTask;
 use super::joining::Attribution;
+use super::matching::{ExpectedMass, QUEUE_WAIT_MS, Vehicle, overloaded_vehicles};
 use super::owners::add_vehicles;
-use super::traffic::{LaneTraffic, RecordKey, UnnumberedRecord};
 use super::vehicles::LaneView;
 use crate::base::codec::to_bytes;
 use crate::base::detail::Detail;
 use crate::base::finding::{Finding, FindingCode};
 use crate::base::id::{Digest, Timestamp};
 use crate::ledger::Ledger;
-use crate::screening::join::{ExpectedMass, QUEUE_WAIT_MS, Vehicle, overloaded_vehicles};
+use crate::ledger::scans::inbox::RecordTask;
+use crate::ledger::scans::traffic::{LaneTraffic, RecordKey, UnnumberedRecord};
 use crate::screening::policy::Tier;
 use crate::screening::scans::RecordedScan;
 use crate::sensing::scan::{CONTAINERS_MAX, Origin, Scan, joined_placeholder_number};
@@ -271,7 +271,7 @@ impl Ledger {
         let visits = Vec::from_iter(vehicle.visits.iter().map(|(no, _)| *no));
         let id = Digest::of(&to_bytes(&(original.id, visits.clone())));
         let finding = Finding::typed(FindingCode::JoinUncertain, "record", reason);
-        let mut copy = super::build_notice(original, id, vec![finding]);
+        let mut copy = crate::ledger::scans::build_notice(original, id, vec![finding]);
         copy.files
             .extend(original.files.iter().filter(|file| !file.kind.is_personal()));
         // The gateway's signature covers only the original.
@@ -293,7 +293,7 @@ impl Ledger {
             });
         let is_missing = |task: &RecordTask| {
             self.cases.get(task.inspection).is_some_and(|case| {
-                super::can_store_repeat_pass(case)
+                crate::ledger::scans::can_store_repeat_pass(case)
                     && case.scan(id).is_none()
                     && case
                         .scan(original.id)

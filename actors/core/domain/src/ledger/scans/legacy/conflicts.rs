@@ -1,52 +1,23 @@
 //! Stops the containers of a vehicle on which the lane's devices read different valid numbers. One of them may never
-//! have passed, and another may lack its evidence. The same holds for two containers with one image.
+//! have passed, and another may lack its evidence.
 
 use std::collections::BTreeMap;
 
-use super::notices::build_notice;
+use super::matching::{Interval, QUEUE_WAIT_MS, Sighting};
 use crate::base::codec::to_bytes;
-use crate::base::detail::Value;
-use crate::base::finding::{Finding, FindingCode};
-use crate::base::id::{Digest, InspectionNo, LaneId, Timestamp};
+use crate::base::finding::FindingCode;
+use crate::base::id::{Digest, LaneId, Timestamp};
 use crate::ledger::Ledger;
-use crate::screening::images::xray_views;
-use crate::screening::join::{HEADWAY_MIN_MS, Interval, QUEUE_WAIT_MS, Sighting};
+use crate::ledger::scans::notices::{build_notice, conflict_findings};
 use crate::sensing::scan::{PassTiming, Scan};
 
 /// The number of vehicles on each side whose conflicts a record can change.
 const NEIGHBOURS: usize = 8;
 
 impl Ledger {
-    /// Of two equal images, the one that arrives second counts as the copy. If `scan` is such an image but was captured
-    /// first, the other may be the copy, so its container gets a notice.
-    pub(super) fn stop_holder_of_later_image(&mut self, no: InspectionNo, scan: &Scan) -> Option<()> {
-        let holder = self.cases.get(self.cases.get(no)?.scan(scan.id)?.copy_of?)?;
-        let later = holder.scans.iter().find(|item| {
-            item.scan.has_same_image_as(scan) && !item.detached && !xray_views(holder.scan_evidence(item)).is_empty()
-        })?;
-        if later.scan.captured_at.millis_since(scan.captured_at) < HEADWAY_MIN_MS
-            || later.scan.origin.scanner() != Some(scan.origin.scanner()?)
-            || holder.is_unidentified()
-            || scan.clues.trial
-        {
-            return None;
-        }
-        let findings = vec![
-            Finding::typed(FindingCode::ScanUnassigned, "record", detail!("image-needs-rescan")),
-            Finding::typed(
-                FindingCode::ImageCopied,
-                "record",
-                detail!("image-captured-earlier", source = no),
-            ),
-        ];
-        let id = Digest::of(&to_bytes(&(later.scan.id, no)));
-        self.queue_notice(holder.no, build_notice(scan, id, findings));
-        Some(())
-    }
-
     /// Gives a notice to the containers near lane time `at` whose numbers conflict, and withdraws those of the others.
     /// `scan` is the record that changed.
-    pub(super) fn reassess_conflicts(&mut self, lane: LaneId, at: Timestamp, scan: &Scan) {
+    pub(in crate::ledger::scans) fn reassess_conflicts(&mut self, lane: LaneId, at: Timestamp, scan: &Scan) {
         let Some(traffic) = self
             .scans
             .traffic
@@ -94,25 +65,13 @@ impl Ledger {
                     // The conflict has kept the vehicle's other records from being joined, and they may object.
                     if has_notice(sighting)
                         && !self.has_record_in_inbox(no)
-                        && !self.has_pending_join(lane, sighting.at, no)
+                        && !self.legacy_has_pending_join(lane, sighting.at, no)
                     {
                         self.queue_withdrawal(no, notice_id(sighting));
                     }
                 } else if !stopped.contains(&no) && !vehicle.0.iter().any(has_notice) {
                     stopped.push(no);
-                    let detail = detail!(
-                        "vehicle-numbers-conflict",
-                        lane,
-                        numbers = Value::names(conflicting.values())
-                    );
-                    let findings = vec![
-                        Finding::typed(
-                            FindingCode::ScanUnassigned,
-                            "record",
-                            detail!("vehicle-needs-identification"),
-                        ),
-                        Finding::typed(FindingCode::NumberConflict, "record", detail),
-                    ];
+                    let findings = conflict_findings(lane, conflicting.values());
                     self.queue_notice(no, build_notice(scan, notice_id(sighting), findings));
                 }
             }
