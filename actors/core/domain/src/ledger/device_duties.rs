@@ -51,6 +51,8 @@ impl Ledger {
 
     /// Implements [`Self::is_device_due`].
     pub(super) fn is_device_due_ungated(&self, device: &DeviceId) -> bool {
+        // A due device would hide this mutant.
+        mutant!(MissingIsEnough, return false);
         // The readings of a scanner's portal, scale and camera carry the scanner's name with a suffix.
         let scanner = device.as_str().rsplit_once('/').and_then(|(name, _)| {
             let scanner = self.scanner(&DeviceId::new(name).ok()?)?;
