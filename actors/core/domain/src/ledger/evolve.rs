@@ -131,7 +131,9 @@ impl Ledger {
         let (mut case_with_find, mut hold_to_deliver, mut permit_superseded) = (None, None, false);
         let blockers_cancel_permits = self.is_rule_active(Rule::ReportsAreReconciled);
         let is_hold = matches!(event, Event::HoldPlaced { .. } | Event::StopApplied { .. });
-        let lacked_due_check = self.cases.get(no).is_some_and(|case| case.lacks_due_check());
+        let removes_cause = matches!(event, Event::StopRemoved { .. } | Event::CauseRemoved { .. });
+        let awaited_lane = (removes_cause && self.defers_release(no))
+            || self.cases.get(no).is_some_and(|case| case.lacks_due_check());
         self.cases.update(no, |case| {
             let is_cleared = |case: &Inspection| matches!(case.stage, Stage::Released | Stage::Observed);
             let (had_find, was_cleared) = (case.has_find(), is_cleared(case));
@@ -154,7 +156,7 @@ impl Ledger {
         if adds_document {
             self.register_bills(no);
         }
-        self.track_due_checks(no, lacked_due_check);
+        self.track_due_checks(no, awaited_lane);
         self.add_up_bill_masses(no);
         self.track_appearance(position, no);
         self.recheck_misread_passes(no);

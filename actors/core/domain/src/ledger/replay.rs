@@ -271,7 +271,9 @@ impl Ledger {
                 inspection, released, ..
             } => {
                 let case = self.require_inspection(*inspection).map_err(describe_refusal)?;
-                return match *released == self.is_blocked_only_by_one_agency_hold(case) {
+                // An excerpt lacks the lane's other records, which can defer a release.
+                let may_be_deferred = !released && self.aligns_records();
+                return match may_be_deferred || *released == self.is_blocked_only_by_one_agency_hold(case) {
                     true => Ok(()),
                     false => Err("the rules give another stage after the hold".to_owned()),
                 };

@@ -256,10 +256,12 @@ impl Inspection {
             || checks.any(|check| check.required && check.is_missed_by_lane())
     }
 
-    /// Returns whether a suspicion has arisen since the container's scan was waived. A waiver covers only clean cargo.
+    /// Returns whether a suspicion or a failed check has followed the waiver of the container's scan. A waiver covers
+    /// only clean cargo.
     pub(crate) fn is_suspicious_without_image(&self) -> bool {
+        let has_failed = |check: &Check| check.state == CheckState::Failed;
         self.waived_scan().is_some()
-            && self.suspicion() > Tier::Release
+            && (self.suspicion() > Tier::Release || self.checks_under(None).iter().any(has_failed))
             && !self.is_replaced_by_examination(Modality::Radiography)
             && !Measurements::of(self, None).has_measured(Modality::Radiography)
     }

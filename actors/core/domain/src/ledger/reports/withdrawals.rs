@@ -206,6 +206,10 @@ impl Ledger {
                 }
             }
         };
+        let stage = stage.map(|stage| match stage {
+            Stage::Released if case.stage != Stage::Released && self.defers_release(case.no) => Stage::UnderReview,
+            other => other,
+        });
         Event::CauseRemoved {
             inspection: case.no,
             equipment: case.equipment.clone(),

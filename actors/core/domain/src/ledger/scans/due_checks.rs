@@ -7,15 +7,21 @@ use crate::log::event::Event;
 use crate::screening::inspection::{Inspection, Stage};
 
 impl Ledger {
-    /// Queues a changed inspection for [`Self::next_due_check_event`] if its due checks differ from before.
-    pub(in crate::ledger) fn track_due_checks(&mut self, no: InspectionNo, lacked_due_check: bool) {
+    /// Queues a changed inspection for [`Self::next_due_check_event`] if it has begun or ceased to wait for its lane.
+    pub(in crate::ledger) fn track_due_checks(&mut self, no: InspectionNo, awaited_lane: bool) {
         let has_changed = |case: &Inspection| match case.lacks_due_check() {
             true => case.stage == Stage::Released,
-            false => lacked_due_check,
+            false => awaited_lane,
         };
         if self.cases.get(no).is_some_and(|case| has_changed(case)) {
             self.scans.traffic.due_checks.insert(no);
         }
+    }
+
+    /// Whether the end of a hold or another cause must not release the container yet, because its lane has a record that
+    /// may count against it. [`Self::next_due_check_event`] releases it afterwards.
+    pub(in crate::ledger) fn defers_release(&self, no: InspectionNo) -> bool {
+        self.aligns_records() && self.awaits_lane_actor(no)
     }
 
     /// Returns the next event that suspends or restores a release. It is logged after all events that could block it.

@@ -375,7 +375,7 @@ impl Ledger {
                 inspection,
                 equipment,
                 key: lifted.key.clone(),
-                released: self.is_blocked_only_by_one_agency_hold(case),
+                released: self.is_blocked_only_by_one_agency_hold(case) && !self.defers_release(inspection),
             });
         }
         self.cause_removal_event(case)

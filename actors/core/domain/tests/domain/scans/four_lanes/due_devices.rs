@@ -283,6 +283,42 @@ fn nothing_is_released_on_an_alignment_that_lags_behind_the_lanes_records() {
 }
 
 #[test]
+fn lifting_a_hold_releases_nothing_while_the_alignment_lags() {
+    for has_radiation_source in [false, true] {
+        let mut site = site(Transport::Files, false);
+        let key = StopKey {
+            agency: Agency::Police,
+            target: StopTarget::Container(id(CONTAINER)),
+        };
+        site.drive(CONTAINER);
+        let place = VisitCommand::PlaceStop {
+            key: key.clone(),
+            note: NOTE,
+        };
+        site.external("pia", ExternalBody::Visit(place)).unwrap();
+        site.lanes_are_stalled = true;
+        let load = Load {
+            has_radiation_source,
+            ..Load::default()
+        };
+        let passed_at = site.case(CONTAINER).scans[0].scan.captured_at;
+        site.write_record(Radiation, &[], passed_at.plus_millis(2_000), load);
+        let task = site.ledger.records_to_interpret(LANE).next().unwrap();
+        site.interpret(LANE, task).unwrap();
+        for officer in ["pia", "paul"] {
+            let (key, reason) = (key.clone(), "resolved".to_owned());
+            let lift = VisitCommand::LiftStop { key, reason };
+            site.external(officer, ExternalBody::Visit(lift)).unwrap();
+        }
+        assert_eq!(site.clearances(CONTAINER), [false, true, false]);
+        site.advance(JOIN_WAIT_MS);
+        let releases = site.clearances(CONTAINER).into_iter().filter(|may_leave| *may_leave);
+        assert_eq!(releases.count(), if has_radiation_source { 1 } else { 2 });
+        site.assert_consistent();
+    }
+}
+
+#[test]
 fn the_upgrade_revokes_no_release_and_completes_the_joins_in_flight() {
     let mut site = site_at(Version::V7, Transport::Files, false);
     drive_without(&mut site, Radiation);

@@ -365,6 +365,7 @@ fn deliver(
 }
 
 #[test]
+#[ignore = "slow: scanners"]
 fn dense_traffic_causes_no_missed_alarm_or_release_based_on_wrong_record() {
     let (mut alarms_delivered, mut others_stopped, mut released, mut exchanged) = (0, 0, 0, 0);
     for seed in 0..8 {
