@@ -34,6 +34,8 @@ pub(super) struct Package<'b> {
     read_budget: Budget,
     /// Maps sheet names to part paths.
     sheets: BTreeMap<String, String>,
+    /// The writer has calculated nothing, and saved 0 as each formula's value.
+    is_uncalculated: bool,
 }
 
 enum Node<'a> {
@@ -42,25 +44,36 @@ enum Node<'a> {
     Text(&'a str),
 }
 
+fn is_set(tag: &BytesStart<'_>, flag: &str) -> bool {
+    matches!(attribute(tag, flag).as_str(), "1" | "true")
+}
+
 impl<'b> Package<'b> {
     pub(super) fn open(bytes: &'b [u8]) -> Result<Self, TableError> {
         let mut package = Self {
             archive: ZipArchive::new(Cursor::new(bytes)).map_err(workbook_error)?,
             read_budget: Budget::new(UNPACKED_BYTES_MAX, "bytes when unpacked"),
             sheets: BTreeMap::new(),
+            is_uncalculated: false,
         };
         let mut roots = package.relationships("")?.into_values();
         let main = roots.find(|(kind, _)| kind == "officeDocument");
         let main = main.map_or_else(|| "xl/workbook.xml".to_owned(), |(_, part)| part);
         let (parts, mut sheets) = (package.relationships(&main)?, BTreeMap::new());
-        package.scan(&main, |node| {
-            if let Node::Open("sheet", tag) = node
-                && let Some((_, part)) = parts.get(&attribute(tag, "id"))
-            {
-                sheets.insert(attribute(tag, "name"), part.clone());
+        let mut is_uncalculated = false;
+        package.scan(&main, |node| match node {
+            Node::Open("sheet", tag) => {
+                let part = parts.get(&attribute(tag, "id"));
+                sheets.extend(part.map(|(_, part)| (attribute(tag, "name"), part.clone())));
             }
+            Node::Open("calcPr", tag) => is_uncalculated = is_set(tag, "fullCalcOnLoad"),
+            _ => {}
         })?;
-        Ok(Self { sheets, ..package })
+        Ok(Self {
+            sheets,
+            is_uncalculated,
+            ..package
+        })
     }
 
     pub(super) fn annotations(&mut self, sheet: &str) -> Result<Annotations, TableError> {
@@ -70,13 +83,13 @@ impl<'b> Package<'b> {
         let (mut position, mut in_value, mut is_string_formula, mut formula_lacks_value) =
             ((0_u64, 0), false, false, false);
         let mut header_footer: Option<String> = None;
-        let is_hidden = |tag: &BytesStart<'_>| matches!(attribute(tag, "hidden").as_str(), "1" | "true");
+        let is_uncalculated = self.is_uncalculated;
         let part_exists = self.scan(&part, |node| match node {
             Node::Open("row", tag) => {
                 position = (attribute(tag, "r").parse().unwrap_or(position.0.saturating_add(1)), 0);
-                annotations.hidden_rows.extend(is_hidden(tag).then_some(position.0));
+                annotations.hidden_rows.extend(is_set(tag, "hidden").then_some(position.0));
             }
-            Node::Open("col", tag) => annotations.has_hidden_columns |= is_hidden(tag),
+            Node::Open("col", tag) => annotations.has_hidden_columns |= is_set(tag, "hidden"),
             Node::Open("c", tag) => {
                 position = parse_cell_ref(&attribute(tag, "r")).unwrap_or(position);
                 is_string_formula = attribute(tag, "t") == "str";
@@ -93,7 +106,7 @@ impl<'b> Package<'b> {
             Node::Open("v" | "is", _) => {
                 (in_value, formula_lacks_value) = (true, formula_lacks_value && !is_string_formula)
             }
-            Node::Text(_) if in_value => formula_lacks_value = false,
+            Node::Text(value) if in_value => formula_lacks_value &= is_uncalculated && value == "0",
             Node::Close("v" | "is") => in_value = false,
             Node::Close("c") => {
                 annotations

@@ -28,7 +28,7 @@ impl Splitter<'_> {
             let end = self.rest.find([self.separator, '\r', '\n']).unwrap_or(self.rest.len());
             let (unquoted, rest) = self.rest.split_at(end);
             cell.push_str(unquoted);
-            emit(&cell);
+            emit(text_of_formula(&cell).unwrap_or(&cell));
             cell.clear();
             self.rest = rest.strip_prefix("\r\n").or(rest.get(1..)).unwrap_or_default();
             if !rest.starts_with(self.separator) {
@@ -36,4 +36,10 @@ impl Splitter<'_> {
             }
         }
     }
+}
+
+/// Unwraps `="0012345"`, which exports write to stop a spreadsheet from dropping the zeros.
+fn text_of_formula(cell: &str) -> Option<&str> {
+    let text = cell.strip_prefix("=\"")?.strip_suffix('"')?;
+    (!text.contains('"')).then_some(text)
 }

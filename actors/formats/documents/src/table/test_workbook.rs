@@ -31,7 +31,7 @@ pub(crate) fn workbook(sheets: &[&str]) -> Vec<u8> {
 }
 
 /// Builds a workbook from the full XML content of each sheet. `hidden` lists 1-based sheet numbers, and `parts` adds
-/// archive entries. Style 2 displays tonnes, and style 3 displays kilograms as tonnes.
+/// or replaces archive entries. Style 2 displays tonnes, and style 3 displays kilograms as tonnes.
 pub(crate) fn workbook_with_parts(sheets: &[String], hidden: &[usize], parts: &[(&str, &str)]) -> Vec<u8> {
     const RELS_NS: &str = "http://schemas.openxmlformats.org/officeDocument/2006/relationships";
     let per_sheet = |text: &dyn Fn(usize) -> String| (1..=sheets.len()).map(text).collect::<String>();
@@ -63,6 +63,7 @@ pub(crate) fn workbook_with_parts(sheets: &[String], hidden: &[usize], parts: &[
         let content = format!("<worksheet>{rows}</worksheet>");
         members.push((format!("xl/worksheets/{n}.xml"), content.replace('\'', "\"")));
     }
+    members.retain(|(name, _)| parts.iter().all(|(replacement, _)| name != replacement));
     members.extend(
         parts
             .iter()

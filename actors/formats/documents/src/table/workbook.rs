@@ -71,16 +71,19 @@ pub(super) fn read_sheets(bytes: &[u8], rows_max: usize, format_time: TimeFormat
             Err(XlsxError::NotAWorksheet(_)) => continue,
             reader => reader.map_err(workbook_error)?,
         };
+        let annotations = package.annotations(&name)?;
         let mut rows: Vec<(u64, StringRecord)> = Vec::new();
         let (mut units_by_style, mut cells_with_unit_format) = (BTreeMap::new(), BTreeMap::new());
         while let Some((cell, style)) = reader.next_cell_with_style_id().map_err(workbook_error)? {
             cell_budget.spend(1)?;
             let text = cell_text(cell.get_value(), format_time);
             text_budget.spend(text.len() as u64)?;
-            if text.trim().is_empty() {
+            let (line, column) = (u64::from(cell.get_position().0) + 1, cell.get_position().1 as usize);
+            let note = annotations.cell_notes.get(&(line, column));
+            let is_placeholder = text == "0" && note.is_some_and(String::is_empty);
+            if text.trim().is_empty() || is_placeholder {
                 continue;
             }
-            let (line, column) = (u64::from(cell.get_position().0) + 1, cell.get_position().1 as usize);
             if rows.last().is_none_or(|(last, _)| *last < line) {
                 row_count += usize::from(!rows.is_empty());
                 TableError::check_limit(row_count, rows_max, "rows")?;
@@ -109,7 +112,6 @@ pub(super) fn read_sheets(bytes: &[u8], rows_max: usize, format_time: TimeFormat
                 cells_with_unit_format.insert((line, column), displayed_text);
             }
         }
-        let annotations = package.annotations(&name)?;
         sheets.push(Sheet {
             name,
             number: index + 1,

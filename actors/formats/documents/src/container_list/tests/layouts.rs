@@ -348,6 +348,35 @@ fn comments_text_boxes_hidden_rows_and_uncalculated_formulas_are_not_lost() {
 }
 
 #[test]
+fn the_zero_that_an_uncalculated_workbook_saves_for_a_formula_is_no_value() {
+    let book = |calculation: &str| {
+        format!(
+            r#"<workbook xmlns:r="r"><sheets><sheet name="S1" sheetId="1" r:id="r1"/></sheets>{calculation}</workbook>"#
+        )
+    };
+    let text = format!("Container|Goods|Consignee|Gross mass (kg)\n{A}|Coffee|=|12000\n{B}|Coffee|X|=");
+    let rows = [sheet(&text, &[]).replace("<v/>", "<v>0</v>")];
+    let read = |book: &str| containers(workbook_with_parts(&rows, &[], &[("xl/workbook.xml", book)]));
+
+    let all = read(&book(r#"<calcPr fullCalcOnLoad="1"/>"#));
+    assert_eq!(Vec::from_iter(all.iter().map(has_unread_text)), [true, true]);
+    assert_eq!((parties(&all[0]), all[1].manifest.declared_mass_g()), (vec![], None));
+    assert_eq!(read(&book(""))[1].manifest.declared_mass_g(), Some(0));
+}
+
+#[test]
+fn text_that_an_export_writes_as_a_formula_is_read_plainly() {
+    let header = "Container,Seal,Goods,Gross mass (kg)";
+    let plain = manifests(format!("{header}\n{A},0012345,Green coffee,12000\n").as_bytes());
+    for row in [
+        format!(r#"="{A}",="0012345",="Green coffee",="12000""#),
+        format!(r#""=""{A}""","=""0012345""",Green coffee,12000"#),
+    ] {
+        assert_eq!(manifests(format!("{header}\n{row}\n").as_bytes()), plain, "{row}");
+    }
+}
+
+#[test]
 fn parses_routing_and_treats_export_vessel_call_as_outbound() {
     let all = containers(format!(
         "Container,Vessel/Voyage,IMO No,ETA,ETD,Direction,POL,POD,MBL,HBL\n\
