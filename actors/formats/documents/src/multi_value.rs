@@ -87,18 +87,29 @@ pub(crate) fn expand_abbreviated(text: &str) -> impl Iterator<Item = String> {
 
 /// Parses a field that consists solely of two or more ISO 6346 container numbers.
 pub(crate) fn split_containers(text: &str) -> Option<Vec<EquipmentId>> {
-    let text = normalize_code(Some(text).filter(|text| text.len() >= 22)?).to_uppercase();
+    split_container_parts(text)?.into_iter().map(Result::ok).collect()
+}
+
+/// Like [`split_containers`], but returns the text of each number that is cut off or too long. One number must be whole.
+pub(crate) fn split_container_parts(text: &str) -> Option<Vec<Result<EquipmentId, String>>> {
+    const NUMBER_CHARS: usize = 11;
+    let text = normalize_code(Some(text).filter(|text| text.len() > NUMBER_CHARS + 4)?).to_uppercase();
     let words = text.split(|c: char| !c.is_alphanumeric());
     let joined = String::from_iter(words.filter(|word| !matches!(*word, "AND" | "UND")));
+    let numbers = joined
+        .as_bytes()
+        .chunk_by(|last, next| !last.is_ascii_digit() || next.is_ascii_digit());
     let parse = |number: &[u8]| {
         let number = std::str::from_utf8(number).ok()?;
-        let (owner, serial) = number.split_at_checked(4)?;
-        EquipmentId::new(number)
-            .ok()
-            .filter(|_| digit_count(owner) == 0 && digit_count(serial) == 7)
+        let id = EquipmentId::new(number).ok()?;
+        match (number.len() - digit_count(number), digit_count(number)) {
+            (4, 7) => Some(Ok(id)),
+            (..=4, ..=8) => Some(Err(number.to_owned())),
+            _ => None,
+        }
     };
-    let ids: Vec<_> = joined.as_bytes().chunks(11).map(parse).collect::<Option<_>>()?;
-    (2..=CONTAINERS_MAX).contains(&ids.len()).then_some(ids)
+    let parts: Vec<_> = numbers.map(parse).collect::<Option<_>>()?;
+    ((2..=CONTAINERS_MAX).contains(&parts.len()) && parts.iter().any(Result::is_ok)).then_some(parts)
 }
 
 #[cfg(test)]

@@ -28,12 +28,12 @@ impl<'a> Reader<'a> {
         container_index: usize,
     ) -> Result<Option<usize>, ListError> {
         row.check_container_formula()?;
-        let container_text = row.container_text();
-        let ids = multi_value::split_containers(container_text).unwrap_or_default();
-        let id = ids
-            .get(container_index)
-            .cloned()
-            .or_else(|| parse_container_number(container_text));
+        let ids = multi_value::split_container_parts(row.container_text()).unwrap_or_default();
+        let (id, container_text) = match ids.get(container_index) {
+            Some(Ok(id)) => (Some(id.clone()), row.container_text()),
+            Some(Err(fragment)) => (None, fragment.as_str()),
+            None => (parse_container_number(row.container_text()), row.container_text()),
+        };
         let is_new_container = id.as_ref().is_some_and(|id| !self.entry_indices.contains_key(id));
         let id = id.or_else(|| row.bill_without_container().as_ref().map(EquipmentId::for_bill));
         let is_total = row.is_total(state, is_new_container)

@@ -365,6 +365,23 @@ fn the_zero_that_an_uncalculated_workbook_saves_for_a_formula_is_no_value() {
 }
 
 #[test]
+fn a_cut_off_number_is_reported_and_the_others_of_its_cell_are_read() {
+    for (cell, position) in [
+        (format!("{A} {B} CSQU305"), 2),
+        (format!("{A}/CSQU305/{B}"), 1),
+        (format!("CSQU305 {A} {B}"), 0),
+    ] {
+        let text = format!("Container;Goods;Consignee\n{cell};Coffee;{PARTY_NAME}\n");
+        let mut rows = read(text.as_bytes(), || [0; 16]).unwrap().rows;
+        let error = rows.remove(position).container.unwrap_err().to_string();
+        assert!(error.contains("CSQU305") && !error.contains(A), "{error}");
+        let read = rows.into_iter().map(|row| row.container.unwrap());
+        let read = Vec::from_iter(read.map(|item| (item.equipment.to_string(), parties(&item).len())));
+        assert_eq!(read, [(A.to_owned(), 1), (B.to_owned(), 1)]);
+    }
+}
+
+#[test]
 fn text_that_an_export_writes_as_a_formula_is_read_plainly() {
     let header = "Container,Seal,Goods,Gross mass (kg)";
     let plain = manifests(format!("{header}\n{A},0012345,Green coffee,12000\n").as_bytes());
