@@ -38,6 +38,11 @@ use crate::error::ReadError;
 use crate::interchange::{Action, Item, MessageFunction, MessageType, SkipReason};
 use crate::limits::{Budget, ENTRY_OVERHEAD_BYTES};
 
+/// The equipment types (code list 8053) of break bulk, blocks, chassis and pallets.
+const UNCONTAINERISED_TYPES: [&str; 13] = [
+    "BB", "BL", "CH", "BPN", "BPY", "EFP", "EYP", "FPN", "FPR", "PA", "PBP", "PFP", "SPP",
+];
+
 /// The group that the next segment belongs to.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
 enum SegmentGroup {
@@ -513,10 +518,10 @@ impl Cuscar {
         Ok(self.equipment.len() - 1)
     }
 
-    /// Equipment with goods in it counts as a container, unless it is break bulk or a chassis.
+    /// Equipment with goods in it counts as a container, unless it is break bulk, a pallet or a chassis.
     fn mark_laden(&mut self, index: usize) {
         let qualifier = &mut self.equipment[index].qualifier;
-        if !matches!(qualifier.as_str(), "BB" | "CH") {
+        if !UNCONTAINERISED_TYPES.contains(&qualifier.as_str()) {
             qualifier.clear();
         }
     }

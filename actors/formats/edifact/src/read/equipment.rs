@@ -69,8 +69,8 @@ pub(super) struct Equipment {
     pub(super) route: Route,
     pub(super) itinerary: Itinerary,
     pub(super) move_locations: MoveLocations,
-    /// The number of other containers bundled with this container. The stated mass includes them.
-    attached_count: u64,
+    /// The numbers of the other containers that are bundled with this one. The stated mass includes them.
+    attached: Vec<String>,
     /// Whether the message lists this container more than once.
     repeated: bool,
     dangerous_goods: Vec<GoodsItem>,
@@ -150,12 +150,12 @@ impl Equipment {
                 append_description(description, &segment.free_text(), &mut self.notes);
             }
             ("EQA", "CN") if segment.get(1, 0) != self.raw_number => {
-                self.attached_count += 1;
-                let detail = detail!(
-                    "edifact-attached-container-ignored",
-                    equipment = truncate_chars(segment.get(1, 0), 17)
-                );
-                self.notes.add_finding(FindingCode::ElementUnused, "EQA", detail);
+                let number = truncate_chars(segment.get(1, 0), 17);
+                self.attached.push(number.to_owned());
+                if !matches!(message_type, MessageType::Codeco | MessageType::Coarri) {
+                    let detail = detail!("edifact-attached-container-ignored", equipment = number);
+                    self.notes.add_finding(FindingCode::ElementUnused, "EQA", detail);
+                }
             }
             _ => {}
         }
@@ -238,6 +238,24 @@ impl Equipment {
             _ => return mea.skip_measure(),
         };
         mea.set_once(mass, mea.grams(&mut self.notes));
+    }
+
+    /// Returns the bundled containers, which make the same move as this one.
+    pub(super) fn attached_units(&self) -> impl Iterator<Item = Self> {
+        self.attached.iter().map(|number| Self {
+            segment: self.segment,
+            raw_number: number.clone(),
+            status: self.status.clone(),
+            empty: self.empty,
+            parties: self.parties.clone(),
+            identity_check: self.identity_check,
+            route: self.route.clone(),
+            itinerary: self.itinerary.clone(),
+            move_locations: self.move_locations.clone(),
+            moved_at: self.moved_at,
+            executed_at: self.executed_at,
+            ..Self::default()
+        })
     }
 
     /// Returns the container number, or the reason to skip this equipment.
@@ -345,7 +363,7 @@ impl Equipment {
                 .or_else(|| self.mass_without_tare(&manifest));
         }
         if manifest.empty {
-            let tare = tare::estimate(&manifest).mass_g.saturating_mul(1 + self.attached_count);
+            let tare = tare::estimate(&manifest).mass_g.saturating_mul(1 + self.attached.len() as u64);
             // A manifest often states the tare as the gross weight of an empty container.
             let total = self.verified_gross_g.max(self.gross_with_tare_g).max(self.cargo_g);
             manifest.gross_mass_g = total

@@ -1,7 +1,7 @@
 //! Parses the messages that list equipment: COPRAR (discharge or loading order), BAPLIE (stowage plan), CODECO (gate
 //! report) and COARRI (discharge or loading report). Each EQD segment lists one piece of equipment.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use portcullis_domain::detail;
 use portcullis_domain::equipment::{EquipmentId, Iso6346};
@@ -248,6 +248,21 @@ impl EquipmentList {
         Ok(())
     }
 
+    /// Adds the bundled containers that have no EQD of their own, because a move counts for every unit that it names.
+    fn add_attached_units(&mut self, budget: &mut Budget) -> Result<(), ReadError> {
+        let mut listed = HashSet::<_>::from_iter(self.completed.iter().filter_map(|unit| unit.id().ok()));
+        let mut units = Vec::new();
+        for unit in self.completed.iter().flat_map(Equipment::attached_units) {
+            if unit.id().map_or(true, |id| listed.insert(id)) {
+                budget.containers.add(1)?;
+                budget.manifest_bytes.add(unit.parties.len() * ENTRY_OVERHEAD_BYTES)?;
+                units.push(unit);
+            }
+        }
+        self.completed.append(&mut units);
+        Ok(())
+    }
+
     /// Determines the action for a container handled at this port.
     fn action(
         &self,
@@ -349,6 +364,9 @@ impl EquipmentList {
             header.refuse(error);
             None
         });
+        if report.is_some() {
+            self.add_attached_units(budget)?;
+        }
         let document = header.document(digest);
         for (id, mut equipment) in self.take_local_containers(report, header, budget)? {
             budget.manifest_bytes.add(header.bills.len() * ENTRY_OVERHEAD_BYTES)?;

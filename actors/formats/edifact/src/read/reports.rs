@@ -29,7 +29,7 @@ enum MoveLocation {
 }
 
 /// The candidate locations of a move, for a message or a container.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Clone)]
 pub(super) struct MoveLocations {
     activity: MoveLocation,
     loading: MoveLocation,

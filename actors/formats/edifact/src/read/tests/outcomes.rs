@@ -160,6 +160,28 @@ fn empty_container_reports_mass_well_above_its_tare() {
 }
 
 #[test]
+fn a_move_counts_for_every_unit_that_it_names() {
+    for (kind, code) in [("CODECO", 34), ("CODECO", 36), ("COARRI", 98), ("COARRI", 270)] {
+        let units = "EQD+CN+A1+22G1+++4'DTM+7:202603011100:203'EQA+CN+B2'EQA+CH+CHASSIS7'EQA+CN+C3'EQD+CN+C3+22G1+++4'";
+        let items = message(kind, &format!("BGM+{code}+R+9'{units}")).items;
+        let numbers = Vec::from_iter(items.iter().map(|item| item.equipment.as_str()));
+        assert_eq!(numbers, ["A1", "C3", "B2"], "{code}");
+        let [base, attached] = [0, 2].map(|at| (std::mem::discriminant(&items[at].action), items[at].moved));
+        assert!(base == attached && base.1.is_some() && manifest(&items[2]).empty);
+    }
+}
+
+#[test]
+fn goods_on_pallets_or_blocks_are_no_container() {
+    for (equipment, is_container) in [("BL+LOT40017", false), ("PA+P17", false), ("BL+MSKU1234565", true)] {
+        let number = &equipment[3..];
+        let body = format!("BGM+85+M+9'EQD+{equipment}'CNI+1+B1'GID+1'FTX+AAA+++COFFEE'SGP+{number}+200'");
+        let parsed = message("CUSCAR", &body);
+        assert_eq!(parsed.items.len(), usize::from(is_container), "{equipment}");
+    }
+}
+
+#[test]
 fn movement_uses_the_most_specific_location() {
     for (kind, bgm_code) in [("CODECO", 34), ("CODECO", 36), ("COARRI", 44), ("COARRI", 46)] {
         for (header, container_segments, is_here) in [
