@@ -22,6 +22,7 @@ impl Mapping {
             ("failures", self.failures.as_slice()),
             ("gross_mass", self.gross_mass.as_slice()),
             ("vehicle_mass", self.vehicle_mass.as_slice()),
+            ("voided", self.voided.as_slice()),
         ];
         keys.into_iter()
             .flat_map(|(key, paths)| paths.iter().map(move |path| (key, path)))
@@ -34,9 +35,10 @@ impl Mapping {
 
     pub(super) fn unmatched_paths(&self, root: &Node) -> Vec<String> {
         let is_matched = |key: &str, path: &Path| {
-            // An alarm or failure path may have a value condition, such as `[.=ALERT]`. A normal record does not meet
-            // that condition, so only require the element to exist.
-            path.exists(root) || (matches!(key, "alarms" | "failures") && path.without_value_predicates().exists(root))
+            // These paths may have a value condition, such as `[.=ALERT]`. A normal record does not meet that
+            // condition, so only require the element to exist.
+            let is_exceptional = matches!(key, "alarms" | "failures" | "voided");
+            path.exists(root) || (is_exceptional && path.without_value_predicates().exists(root))
         };
         self.keyed_paths()
             .filter(|(key, path)| !self.accepts_root(root) || !is_matched(key, path))

@@ -88,6 +88,10 @@ impl Mapping {
             let problem = "the record has several times or masses; export one truck in each record, or narrow the mapping's paths";
             return record.problems.push(problem.to_owned());
         }
+        if self.voided.iter().any(|path| path.first_text(root).is_some()) {
+            let problem = "the device has voided this record, so it counts for no check";
+            return record.problems.push(problem.to_owned());
+        }
         let mut add = |name, kind, file: DeviceFile| {
             record.measurements.push(GeneratedFile {
                 name,

@@ -83,6 +83,7 @@ pub struct Mapping {
     failures: Vec<Path>,
     gross_mass: Option<Path>,
     vehicle_mass: Option<Path>,
+    voided: Vec<Path>,
     mass_unit: Option<MassUnit>,
     decimal_mark: Option<DecimalMarkSetting>,
     camera: bool,

@@ -31,7 +31,8 @@ impl Header {
             .into_iter()
             .flatten()
             .chain(&mapping.containers)
-            .chain(&mapping.alarms);
+            .chain(&mapping.alarms)
+            .chain(&mapping.voided);
         let is_missing = |path: &&Path| path.without_value_predicates().first_text(&row).is_none();
         for path in required.filter(is_missing) {
             rename_translation(&mut names, path, mapping)?;
