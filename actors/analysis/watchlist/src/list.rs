@@ -144,7 +144,9 @@ impl Entry {
     pub(crate) fn add_name(&mut self, text: &str, weak: bool) {
         if text.chars().any(char::is_alphanumeric) {
             let text = single_line(text);
-            self.names.push(ListedName { text, weak });
+            let plain = without_editors_words(&text);
+            let spellings = [text].into_iter().chain(plain);
+            self.names.extend(spellings.map(|text| ListedName { text, weak }));
         }
     }
 
@@ -186,6 +188,30 @@ impl Entry {
     pub(crate) fn add_country(&mut self, text: &str) {
         add_detail(&mut self.countries, text);
     }
+}
+
+/// Returns a name without the words by which a list's editor disowns it, or `None` if it has none.
+fn without_editors_words(name: &str) -> Option<String> {
+    const STEMS: [&str; 7] = [
+        "socalled",
+        "selfproclaimed",
+        "selfstyled",
+        "soidisant",
+        "sogenannt",
+        "autoproclam",
+        "autodenominad",
+    ];
+    let words = Vec::from_iter(name.split(' '));
+    let is_editors = |part: &[&str]| {
+        let letters = part.iter().flat_map(|word| word.bytes()).filter(u8::is_ascii_alphabetic);
+        let letters = Vec::from_iter(letters.map(|letter| letter.to_ascii_lowercase()));
+        let is_word = |stem: &&str| letters.starts_with(stem.as_bytes()) && letters.len() <= stem.len() + 3;
+        STEMS.iter().any(is_word)
+    };
+    let mut parts = (1..=2).flat_map(|length| (length..=words.len()).map(move |end| end - length..end));
+    let found = parts.find(|part| is_editors(&words[part.clone()]))?;
+    let rest = [&words[..found.start], &words[found.end..]].concat().join(" ");
+    rest.contains(char::is_alphanumeric).then_some(rest)
 }
 
 fn add_detail(details: &mut Vec<String>, text: &str) {

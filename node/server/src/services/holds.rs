@@ -6,7 +6,7 @@ use portcullis_domain::approval::RequestKey;
 use portcullis_domain::command::{ExternalBody, TargetingCommand, VisitCommand};
 use portcullis_domain::detail;
 use portcullis_domain::equipment::EquipmentId;
-use portcullis_domain::id::InspectionNo;
+use portcullis_domain::id::{Digest, InspectionNo};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::ledger::{AgencyHoldRecord, Ledger};
 use portcullis_domain::outcome::{Answer, Refusal, RefusalReason};
@@ -15,7 +15,7 @@ use portcullis_domain::targeting::Action;
 use portcullis_domain::visit::{Agency, StopKey, StopTarget};
 use portcullis_proto::v1 as pb;
 use portcullis_wire::approval::decode_request_key;
-use portcullis_wire::context::decode_context;
+use portcullis_wire::context::{Context, decode_context};
 use portcullis_wire::status;
 use portcullis_wire::stop::{
     decode_agency, decode_bill, decode_cursor, decode_stop_key, encode_cursor, encode_stop_record,
@@ -36,6 +36,42 @@ enum AnyHold<'a> {
     Stop(&'a AgencyHoldRecord),
 }
 
+fn hold_command(key: StopKey, note: Digest) -> ExternalBody {
+    match key {
+        StopKey {
+            target: StopTarget::Container(equipment),
+            agency: Agency::Customs,
+        } => ExternalBody::Targeting(TargetingCommand::PlaceHold { equipment, note }),
+        key => ExternalBody::Visit(VisitCommand::PlaceStop { key, note }),
+    }
+}
+
+fn is_held(ledger: &Ledger, key: &StopKey) -> bool {
+    match (&key.target, key.agency) {
+        (StopTarget::Container(number), Agency::Customs) => ledger.hold_on(number).is_some(),
+        _ => ledger.has_agency_hold(key),
+    }
+}
+
+/// Adds a missing check digit, unless a case or hold has the number as it was typed. Also returns the other open
+/// containers that the number may stand for.
+fn resolve_number(ledger: &Ledger, key: StopKey) -> (StopKey, Vec<EquipmentId>) {
+    let StopTarget::Container(typed) = &key.target else {
+        return (key, Vec::new());
+    };
+    let is_open = |number: &EquipmentId| ledger.open_inspection(number).is_some();
+    match typed.completed() {
+        Some(number) if !is_open(typed) && !is_held(ledger, &key) => {
+            let target = StopTarget::Container(number);
+            (StopKey { target, ..key }, Vec::new())
+        }
+        completed => {
+            let similar = completed.into_iter().chain(typed.corrections()).filter(is_open);
+            (key, similar.collect())
+        }
+    }
+}
+
 impl Core {
     pub(super) async fn place_hold(
         &self,
@@ -50,21 +86,46 @@ impl Core {
             .personal
             .put_or_defer(request.reason.into_bytes(), rpc.timeout)
             .await?;
-        let body = match key {
-            StopKey {
-                target: StopTarget::Container(equipment),
-                agency: Agency::Customs,
-            } => ExternalBody::Targeting(TargetingCommand::PlaceHold { equipment, note }),
-            key => ExternalBody::Visit(VisitCommand::PlaceStop { key, note }),
-        };
-        let applied = self.write(context.command(body), rpc).await?;
+        let (key, similar) = resolve_number(&self.consensus.view().ledger, key);
+        let applied = self
+            .write(context.clone().command(hold_command(key.clone(), note)), rpc)
+            .await?;
+        for number in &similar {
+            self.hold_similar(rpc, &context, (number, key.agency), note).await?;
+        }
         Ok(pb::PlaceHoldResponse {
             applied: Some(encode_applied_with_warning(&applied, warning)),
             inspection: match applied.answer {
                 Answer::OnHold { inspection } => Some(inspection.0),
                 _ => None,
             },
+            equipment_id: match key.target {
+                StopTarget::Container(number) => number.to_string(),
+                StopTarget::Bill(_) => String::new(),
+            },
+            similar_equipment_ids: similar.iter().map(ToString::to_string).collect(),
         })
+    }
+
+    /// Holds a container that a mistyped number may stand for. A retry derives the same request id.
+    async fn hold_similar(
+        &self,
+        rpc: &RpcContext,
+        context: &Context,
+        (number, agency): (&EquipmentId, Agency),
+        note: Digest,
+    ) -> Result<(), Status> {
+        let target = StopTarget::Container(number.clone());
+        let key = StopKey { target, agency };
+        if is_held(&self.consensus.view().ledger, &key) {
+            return Ok(());
+        }
+        let request = Digest::of(format!("{}/{number}", context.request).as_bytes()).to_string();
+        let context = Context {
+            request: request.parse().expect("a digest is a valid request id"),
+            ..context.clone()
+        };
+        self.write(context.command(hold_command(key, note)), rpc).await.map(drop)
     }
 
     pub(super) async fn list_holds(
@@ -190,6 +251,7 @@ impl Core {
         let context = decode_context(request.context).map_err(invalid)?;
         let key = decode_stop_key(&request.equipment_id, &request.bill, request.agency).map_err(invalid)?;
         self.check_agency(&rpc.caller, key.agency)?;
+        let (key, _) = resolve_number(&self.consensus.view().ledger, key);
         let reason = self.redact_for_hold(&key, request.reason).await?;
         let body = match key {
             StopKey {

@@ -193,8 +193,20 @@ async fn place(
         bill: key.bill.clone(),
     };
     let placed = cluster.call(&request).await.map_err(with_option_name)?;
+    let key = HoldKey {
+        container: placed.equipment_id.parse().ok().or(key.container),
+        ..key
+    };
     let (target, mut extra_fields) = (key.target(), key.json());
     extra_fields["inspection"] = json!(placed.inspection);
+    let similar = &placed.similar_equipment_ids;
+    if !similar.is_empty() {
+        extra_fields["similar_equipment_ids"] = json!(similar);
+        print_stderr(format!(
+            "warning: {target} is not a valid ISO 6346 number, so these similar containers are on hold too: {}",
+            similar.join(", ")
+        ));
+    }
     let agency_suffix = match key.agency {
         Agency::Customs => String::new(),
         other => format!(" for {}", words::agency(other as i32)),
@@ -208,7 +220,7 @@ async fn place(
         (_, Some(inspection)) => (format!("{target} (insp-{inspection}) is on hold{agency_suffix}"), None),
         (_, None) => {
             // Warn, because a hold on a mistyped number would never match a container.
-            if nonstandard_id.is_some() {
+            if similar.is_empty() && key.container.iter().any(|number| !number.findings().is_empty()) {
                 print_stderr(format!(
                     "warning: {target} is not a valid ISO 6346 number; check it for a typing error, or, {USE_BILL_HINT}"
                 ));

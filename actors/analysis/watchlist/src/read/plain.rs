@@ -1,5 +1,6 @@
 //! Parses a port's own lists of parties, vessels and containers, with one entry per row of a CSV file or workbook.
 
+use portcullis_domain::equipment::EquipmentId;
 use super::cell_names::{CommaMode, add_split_names};
 use super::cell_numbers::extract_identifiers;
 use super::table::{self, Header, Row, Table};
@@ -420,9 +421,20 @@ fn add_identifiers(entry: &mut Entry, kind: IdentifierKind, cell: &str, location
             warnings.push(format!("{location}: the {kind} {} {problem}", quoted(text)));
         }
         let value = normalize_identifier(text);
+        let container = EquipmentId::new(&value).ok();
+        let container = container.filter(|_| kind == IdentifierKind::Container);
+        let completed = container.as_ref().and_then(EquipmentId::completed);
+        let corrections = container.as_ref().map_or_else(Vec::new, EquipmentId::corrections);
+        if !corrections.is_empty() {
+            warnings.push(format!(
+                "{location}: the {kind} {} is not valid; it also matches the valid numbers that differ in one character",
+                quoted(text)
+            ));
+        }
         let expected_format = match kind {
             _ if matches!(value.as_str(), "" | "NA" | "NONE" | "UNKNOWN") => continue,
             IdentifierKind::Imo if !is_imo_number(&value) => Some("7 digits"),
+            _ if completed.is_some() || !corrections.is_empty() => None,
             IdentifierKind::Container if !is_container_number(&value) => Some("4 letters and 7 digits"),
             _ => None,
         };
@@ -447,6 +459,7 @@ fn add_identifiers(entry: &mut Entry, kind: IdentifierKind, cell: &str, location
             ));
         }
         entry.add_identifier(kind, text);
+        extracted.extend(completed.iter().chain(&corrections).map(ToString::to_string));
         extracted.iter().for_each(|number| entry.add_identifier(kind, number));
     }
 }

@@ -250,3 +250,30 @@ fn any_mix_of_separators_parses() {
         );
     }
 }
+
+#[test]
+fn an_editors_words_are_no_part_of_a_name() {
+    for listed in [
+        "So-called Kremnitsa Steel Works",
+        "so called “Kremnitsa Steel Works”",
+        "Kremnitsa Steel Works (self‐proclaimed)",
+        "Sogenannte Kremnitsa Steel Works",
+    ] {
+        for text in in_every_format(listed, "X1234567") {
+            assert_eq!(score(&index(&text), "Kremnitsa Steel Works"), Some(100), "{text}");
+        }
+    }
+}
+
+#[test]
+fn a_listed_container_is_found_without_its_check_digit_or_with_one_wrong_character() {
+    for (listed, is_hit) in [
+        ("MSKU123456", true),
+        ("MSKU1234765", true),
+        ("MSKU12345G5", true),
+        ("MSKU1237765", false),
+    ] {
+        let index = index(format!("Container\n{listed}\n"));
+        assert_eq!(index.check_identifier("MSKU1234565").unwrap().len(), is_hit.into(), "{listed}");
+    }
+}

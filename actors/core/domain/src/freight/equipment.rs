@@ -83,6 +83,29 @@ impl EquipmentId {
         digits.is_some_and(|digits| digits.len() == 13 && digits.bytes().all(|digit| digit.is_ascii_hexdigit()))
     }
 
+    /// Returns the number with its check digit, if only that is missing.
+    pub fn completed(&self) -> Option<Self> {
+        match Iso6346::parse(self.as_str()) {
+            Iso6346::Number {
+                expected, found: None, ..
+            } => Self::new(&format!("{self}{expected}")).ok(),
+            _ => None,
+        }
+    }
+
+    /// Returns the valid numbers that differ in one character, if this one has 11 characters and is not valid itself.
+    pub fn corrections(&self) -> Vec<Self> {
+        let is_mistyped = self.len == 11 && !self.findings().is_empty();
+        let positions = (0..usize::from(self.len)).filter(|_| is_mistyped);
+        let changes = positions.flat_map(|at| (b'0'..=b'9').chain(b'A'..=b'Z').map(move |byte| (at, byte)));
+        let changed = changes.map(|(at, byte)| {
+            let mut number = self.clone();
+            number.text[at] = byte;
+            number
+        });
+        changed.filter(|number| number.findings().is_empty()).collect()
+    }
+
     /// Returns one finding per deviation from ISO 6346 and EN 13044. A valid container, swap body or semi-trailer
     /// number has none.
     pub fn findings(&self) -> Vec<Finding> {

@@ -40,7 +40,7 @@ pub(super) async fn place(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(
             &approvals::holds_page_url(&frame, draft.get("bill")),
             &outcome_with_warning("bill-held", placed.applied),
         ),
-        Ok(placed) if placed.inspection.is_some() => {
+        Ok(placed) if placed.inspection.is_some() || !placed.similar_equipment_ids.is_empty() => {
             redirect_with_outcome(HOLDS_PATH, &outcome_with_warning("held", placed.applied))
         }
         Ok(placed) => redirect_with_outcome(HOLDS_PATH, &outcome_with_warning("tip-off", placed.applied)),

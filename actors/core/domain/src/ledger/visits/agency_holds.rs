@@ -175,7 +175,8 @@ impl Ledger {
         })
     }
 
-    pub(in crate::ledger) fn has_agency_hold(&self, key: &StopKey) -> bool {
+    /// Whether the agency has this hold in force. Customs' holds on containers are not among them.
+    pub fn has_agency_hold(&self, key: &StopKey) -> bool {
         self.agency_holds.records.contains_key(key)
     }
 
