@@ -3,7 +3,7 @@
 //! A consignment is the goods under one bill of lading. A carrier's *master* bill can cover several forwarders' *house*
 //! bills.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::freight::bill_cargo::{mark_possible_goods, without_joined};
 use crate::freight::declarations::merge_declarations;
@@ -62,6 +62,49 @@ pub(crate) fn without_consignments(document: &Manifest, excluded: &BTreeSet<&Bil
             .retain(|mass| !mass.bill.as_ref().is_some_and(is_excluded));
     }
     Some(rest)
+}
+
+/// Returns the bills whose consignment `new` repeats from `known`, in whatever words: with the same mass, and without
+/// another commodity code.
+pub(crate) fn repeated_bills(known: &Manifest, new: &Manifest) -> Vec<BillNo> {
+    if DocumentKind::of(known) != DocumentKind::of(new) || known.routing.is_outbound() != new.routing.is_outbound() {
+        return Vec::new();
+    }
+    let earlier = consignments(known);
+    let mut repeated = consignments(new);
+    repeated.retain(|bill, (mass_g, headings)| {
+        let mut same_bill = earlier.iter().filter(|(other, _)| other.is_compatible_with(bill));
+        same_bill.any(|(_, (known_g, known))| {
+            let are_other_goods = !known.is_empty() && !headings.is_empty() && known.is_disjoint(headings);
+            mass_g.is_some() && known_g == mass_g && !are_other_goods
+        })
+    });
+    repeated.into_keys().collect()
+}
+
+/// Returns the mass in grams and the HS headings of each of a document's consignments.
+fn consignments(document: &Manifest) -> BTreeMap<BillNo, (Option<u64>, BTreeSet<&str>)> {
+    let mut consignments = BTreeMap::new();
+    let items = document.goods.iter().zip(goods_bills(document));
+    for (item, bill) in items.filter_map(|(item, bill)| Some((item, bill?))) {
+        let (mass_g, headings) = consignments.entry(bill).or_insert((Some(0_u64), BTreeSet::new()));
+        *mass_g = mass_g.zip(item.gross_mass_g).map(|(sum, own)| sum.saturating_add(own));
+        headings.extend(item.commodity_code.as_str().get(..4));
+    }
+    if let [(mass_g, _)] = &mut Vec::from_iter(consignments.values_mut())[..] {
+        *mass_g = document.declared_mass_g();
+    }
+    consignments
+}
+
+/// Sets the mass of the consignments under `bills` to zero, because another document states it.
+pub(crate) fn discount_masses(document: &mut Manifest, bills: &[BillNo]) {
+    let item_bills = goods_bills(document);
+    for (item, bill) in document.goods.iter_mut().zip(item_bills) {
+        if bill.is_some_and(|bill| bills.contains(&bill)) {
+            (item.gross_mass_g, item.net_mass_g, document.gross_mass_g) = (Some(0), None, None);
+        }
+    }
 }
 
 /// Merges the consignments of both documents under the reference of `new`. The result is not truncated to any size

@@ -16,6 +16,7 @@ mod words;
 
 use self::contacts::Contact;
 pub use self::intake::apply;
+pub(crate) use self::listed::LeadingQualifiers;
 pub use self::listed::{ListedGoods, singular};
 pub(crate) use self::vocabulary::Class;
 pub(crate) use self::words::{Link, Word, affirms};

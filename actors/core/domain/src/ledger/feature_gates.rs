@@ -67,6 +67,10 @@ impl Ledger {
         self.is_rule_active(Rule::LanesAlignRecords)
     }
 
+    pub(super) fn counts_consignments_once(&self) -> bool {
+        self.is_rule_active(Rule::ConsignmentsCountOnce)
+    }
+
     pub(super) fn stops_failed_checks(&self) -> bool {
         self.is_rule_active(Rule::FailedChecksStop)
     }

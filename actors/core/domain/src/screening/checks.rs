@@ -15,7 +15,7 @@ use crate::base::detail::Detail;
 use crate::base::finding::FindingCode;
 use crate::base::id::{DeviceId, LaneId, Principal};
 use crate::freight::manifest::PartyRole;
-use crate::screening::comparison::Coverage;
+use crate::screening::comparison::{Coverage, TextReading};
 use crate::screening::fusion::{Reason, Verdict};
 use crate::screening::gate::is_contradiction;
 use crate::screening::image_review::{ImageReview, ImageVerdict};
@@ -391,7 +391,7 @@ impl Inspection {
                 required: true,
                 ..check.not_made(NotMadeReason::DeclarationUnreadable)
             }
-        } else if Coverage::of(self.individual_declarations()).has_unmatched_item {
+        } else if Coverage::of(self.individual_declarations(), TextReading::Parsed).has_unmatched_item {
             Check {
                 required: false,
                 ..check.with(

@@ -335,8 +335,8 @@ impl VisitDocuments<'_> {
             goods::disagreements(declarations, self.compares_headings, self.reading)
                 .map(|detail| Discrepancy::declared(Difference::Goods, detail)),
         );
-        if self.reading == TextReading::Parsed {
-            let omitted = Coverage::of(declarations).omissions.into_iter();
+        if self.reading != TextReading::Literal {
+            let omitted = Coverage::of(declarations, self.reading).omissions.into_iter();
             discrepancies.extend(omitted.map(|detail| Discrepancy::declared(Difference::Goods, detail)));
         }
         discrepancies

@@ -156,6 +156,10 @@ fn the_goods_check_passes_only_if_the_declaration_accounts_for_every_item() {
         (&[("240220", "CIGARETTES"), ("", "TISSUES")][..], "failed"),
         (&[("481830", "NAPKINS"), ("240220", "")], "failed"),
         (&[("", "CIGARETTES")], "failed"),
+        (&[("", "900 CARTONS FILTER CIGARETTES")], "failed"),
+        (&[("", "CHERRY FLAVOUR CIGARETTES")], "failed"),
+        (&[("", "PIPE TOBACCO")], "failed"),
+        (&[("", "CIGARETTE FILTERS, TOY RIFLES")], "not_made"),
         (&[("481830", "NAPKINS AND RIFLES")], "failed"),
         (&[("", "SERVIETTES")], "not_made"),
         (&[("", "NAPKINS, NO ALCOHOL OR TOBACCO")], "not_made"),
@@ -347,5 +351,65 @@ proptest! {
             (first_stage, port.stage(CONTAINER), is_held_for_carbon_dioxide(&mut port))
         });
         prop_assert_eq!(plain, written);
+    }
+}
+
+/// Returns a CUSCAR with this number, and 12 t for each bill.
+fn cuscar_of_bills(number: usize, bills: &[&str], code: &str, text: &str) -> Manifest {
+    let mut manifest = goods_document(CUSCAR, &format!("M{number}"), code, 12, "BR");
+    manifest.goods[0].description = text.into();
+    manifest.goods = vec![manifest.goods[0].clone(); bills.len()];
+    let numbers = bills.iter().map(|bill| bill.parse::<BillNo>().unwrap());
+    manifest.routing.details.goods_bills = numbers.clone().map(Some).collect();
+    manifest.routing.bills = numbers.map(|number| Bill { number, house: false }).collect();
+    manifest
+}
+
+#[test]
+fn other_goods_under_the_same_bill_add_their_mass() {
+    let mut port = Port::without_budget(Version::NEWEST);
+    submit(&mut port, cuscar_of_bills(1, &["B1"], "090111", "COFFEE"));
+    submit(&mut port, cuscar_of_bills(2, &["B1"], "180100", "COCOA"));
+    assert_eq!(port.case(CONTAINER).manifest.declared_mass_g(), Some(24_000_000));
+}
+
+proptest! {
+    #![proptest_config(seeded())]
+
+    #[test]
+    fn resending_or_rewording_a_manifest_never_raises_the_allowed_mass(
+        documents in proptest::collection::vec(
+            (
+                subsequence(&["B1", "B2", "B3"], 1..=3),
+                select(&["090111", "0901", ""]),
+                select(&["GREEN COFFEE", "GREEN COFFEE JUTE", "COFFEE HS CODE 090111", "ARABICA"]),
+            ),
+            2..5,
+        ),
+    ) {
+        let (mut port, mut declared) = (Port::without_budget(Version::NEWEST), std::collections::BTreeSet::new());
+        for (number, (bills, code, text)) in documents.into_iter().enumerate() {
+            submit(&mut port, cuscar_of_bills(number, &bills, code, text));
+            declared.extend(bills);
+            let allowed_g = port.case(CONTAINER).manifest.declared_mass_g();
+            prop_assert_eq!(allowed_g, Some(declared.len() as u64 * 12_000_000));
+        }
+        port.assert_consistent();
+    }
+
+    #[test]
+    fn a_word_before_a_controlled_good_hides_it_only_if_it_names_another_product(
+        word in prop_oneof![
+            select(&["FILTER", "FLAVOUR", "PIPE", "PAPER", "TUBE", "MACHINE", "SAFE", "SCOPE", "CASK", "COLOUR", "HUNTING"])
+                .prop_map(str::to_owned),
+            "Q[A-Z]{3,8}",
+        ],
+        goods in select(&["CIGARETTES", "CIGARS", "RIFLES", "PISTOLS"]),
+    ) {
+        for (word, is_released) in [(word.as_str(), false), ("TOY", true)] {
+            let mut port = Port::without_budget(Version::NEWEST);
+            submit(&mut port, document(DECLARATION, "09011100", "COFFEE"));
+            prop_assert_eq!(submit_text(&mut port, &format!("900 CARTONS {word} {goods}")), is_released);
+        }
     }
 }

@@ -13,6 +13,10 @@ const TERM_WORDS_MAX: usize = 4;
 const QUALIFIER_DISTANCE: usize = 2;
 /// Qualifiers of every term.
 const COMMON_QUALIFIERS: &str = "empty imitation machine machinery toy";
+/// The only qualifiers that also count before tobacco, arms and spirits.
+const OTHER_PRODUCTS: &str = "airsoft allume electronic empty glue grease imitation papel papier replica spray toy water";
+/// After these words, a term in the singular is a colour.
+const COLOURED: &str = "color colour leather";
 
 /// Dangerous or controlled goods that the reader knows by name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -37,6 +41,21 @@ pub enum ListedGoods {
     Arms,
     /// Distilled drinks.
     Spirits,
+}
+
+impl ListedGoods {
+    fn is_controlled(self) -> bool {
+        matches!(self, Self::Tobacco | Self::Arms | Self::Spirits)
+    }
+}
+
+/// Which qualifiers count before the name of controlled goods.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum LeadingQualifiers {
+    /// Those that name another product: `toy rifles`, but not `filter cigarettes`.
+    OtherProducts,
+    /// Also those that belong after the name. Used in cluster version 7.
+    All,
 }
 
 struct Names {
@@ -144,23 +163,23 @@ pub(super) fn starts_with_term(tokens: &[Token<'_>]) -> bool {
 impl GoodsText {
     /// Returns the listed goods that the description names, unless they are negated or qualified.
     pub fn listed_goods(&self) -> Vec<ListedGoods> {
-        let is_controlled = |goods| matches!(goods, ListedGoods::Tobacco | ListedGoods::Arms | ListedGoods::Spirits);
-        let mut named = Vec::from_iter(self.phrases().iter().flat_map(|phrase| named_by(phrase)));
-        named.retain(|(goods, _)| is_controlled(*goods));
+        let leading = LeadingQualifiers::OtherProducts;
+        let mut named = Vec::from_iter(self.phrases().iter().flat_map(|phrase| named_by(phrase, leading)));
+        named.retain(|(goods, _)| goods.is_controlled());
         // A colour often follows a comma, as in `shirt, charcoal`, so for dangerous goods a qualifier may be in another phrase.
-        let anywhere = named_by(&Vec::from_iter(self.words())).into_iter();
-        named.extend(anywhere.filter(|(goods, _)| !is_controlled(*goods)));
+        let anywhere = named_by(&Vec::from_iter(self.words()), leading).into_iter();
+        named.extend(anywhere.filter(|(goods, _)| !goods.is_controlled()));
         named.into_iter().map(|(goods, _)| goods).collect()
     }
 
     /// Returns the HS chapters of the tobacco, fireworks and arms that are clearly the goods themselves, unlike those in
     /// `cigar humidors`, `cases for rifles` or `no alcohol or tobacco`.
-    pub(crate) fn controlled_chapters(&self) -> Vec<&'static str> {
+    pub(crate) fn controlled_chapters(&self, leading: LeadingQualifiers) -> Vec<&'static str> {
         let names = self
             .words
             .chunk_by(|_, next| matches!(next.link, Link::Adjacent | Link::Content));
         let subjects = names.filter(|name| !matches!(name[0].link, Link::Dependent | Link::MaybeNegated));
-        let named = subjects.flat_map(|name| named_by(&Vec::from_iter(name.iter().flat_map(Word::parts))));
+        let named = subjects.flat_map(|name| named_by(&Vec::from_iter(name.iter().flat_map(Word::parts)), leading));
         Vec::from_iter(named.filter_map(|named| match named {
             (ListedGoods::Tobacco, true) => Some("24"),
             (ListedGoods::Fireworks, true) => Some("36"),
@@ -171,7 +190,7 @@ impl GoodsText {
 }
 
 /// Returns the goods of each unqualified term, and whether the term is a plural or comes last.
-fn named_by(words: &[&str]) -> Vec<(ListedGoods, bool)> {
+fn named_by(words: &[&str], leading: LeadingQualifiers) -> Vec<(ListedGoods, bool)> {
     let mut named = Vec::new();
     for start in 0..words.len() {
         for end in start + 1..=words.len().min(start + TERM_WORDS_MAX) {
@@ -179,28 +198,32 @@ fn named_by(words: &[&str]) -> Vec<(ListedGoods, bool)> {
             let Some(listed) = TERMS.get(&singular(&term)) else {
                 continue;
             };
-            let before = words[..start].iter().rev().take(QUALIFIER_DISTANCE);
-            // A plural is the goods themselves, whatever follows: `cigarettes, paper`, unlike `cigarette paper`.
-            let after = words[end..]
-                .iter()
-                .take(QUALIFIER_DISTANCE)
-                .filter(|_| !term.ends_with('s'));
-            // Likewise, a plural before the term is another kind of goods: `toys, rifles`, unlike `toy rifles`.
-            let mut neighbours = before
-                .take_while(|word| singular(word) == **word)
-                .chain(after)
-                .map(|word| singular(word));
-            let qualifiers = || {
-                [COMMON_QUALIFIERS, listed.qualifiers]
-                    .into_iter()
-                    .flat_map(str::split_whitespace)
+            let (is_plural, qualifiers) = (term.ends_with('s'), [COMMON_QUALIFIERS, listed.qualifiers]);
+            let leading_qualifiers = match leading {
+                LeadingQualifiers::OtherProducts if listed.goods.is_controlled() => {
+                    [OTHER_PRODUCTS, if is_plural { "" } else { COLOURED }]
+                }
+                _ => qualifiers,
             };
-            if !neighbours.any(|word| qualifiers().any(|qualifier| qualifier == word)) {
-                named.push((listed.goods, term.ends_with('s') || end == words.len()));
+            // A plural is the goods themselves, whatever follows: `cigarettes, paper`, unlike `cigarette paper`.
+            let mut after = words[end..].iter().take(QUALIFIER_DISTANCE).filter(|_| !is_plural);
+            // Likewise, a plural before the term is another kind of goods: `toys, rifles`, unlike `toy rifles`.
+            let before = words[..start].iter().rev().take(QUALIFIER_DISTANCE);
+            let mut before = before.take_while(|word| singular(word) == **word);
+            let is_qualified = after.any(|word| is_among(word, qualifiers))
+                || before.any(|word| is_among(word, qualifiers) && is_among(word, leading_qualifiers));
+            if !is_qualified {
+                named.push((listed.goods, is_plural || end == words.len()));
             }
         }
     }
     named
+}
+
+fn is_among(word: &str, lists: [&str; 2]) -> bool {
+    let word = singular(word);
+    let mut listed = lists.into_iter().flat_map(str::split_whitespace);
+    listed.any(|known| known == word)
 }
 
 /// Removes an English plural ending.

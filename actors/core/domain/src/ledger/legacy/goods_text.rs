@@ -58,7 +58,8 @@ impl Ledger {
     }
 
     pub(in crate::ledger) fn legacy_text_reading(&self) -> Option<TextReading> {
-        self.before(Rule::GoodsTextIsRead).map(|()| TextReading::Literal)
+        let literal = self.before(Rule::GoodsTextIsRead).map(|()| TextReading::Literal);
+        literal.or(self.before(Rule::QualifiersHaveSides).map(|()| TextReading::ParsedV7))
     }
 
     pub(in crate::ledger) fn legacy_carbon_dioxide(

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::TextReading;
 use crate::base::detail::{Detail, Value};
 use crate::freight::declarations::declares_goods;
 use crate::freight::document::DocumentKind;
@@ -9,9 +10,6 @@ use crate::freight::goods_text::{GoodsText, intake, singular};
 use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::manifest::{GoodsItem, Manifest};
 use crate::freight::routing::BillNo;
-
-/// Tobacco, explosives and arms. A carrier's imprecise classification does not explain goods of these HS chapters.
-const CONTROLLED_CHAPTERS: [&str; 3] = ["24", "36", "93"];
 
 /// The carrier's goods that other documents of the same cargo do not confirm.
 #[derive(Default)]
@@ -23,7 +21,7 @@ pub(crate) struct Coverage {
 }
 
 impl Coverage {
-    pub(crate) fn of(documents: &[PackedManifest]) -> Self {
+    pub(crate) fn of(documents: &[PackedManifest], reading: TextReading) -> Self {
         let mut coverage = Self::default();
         if documents.len() < 2 {
             return coverage;
@@ -45,8 +43,8 @@ impl Coverage {
             }
         }
         let is_declared = |manifest: &Manifest, index| declared.iter().any(|other| covers_item(other, manifest, index));
-        coverage.compare(&carried, &declared, is_declared);
-        coverage.compare(&inbound, &outbound, |_, _| true);
+        coverage.compare(&carried, &declared, reading, is_declared);
+        coverage.compare(&inbound, &outbound, reading, |_, _| true);
         coverage
     }
 
@@ -55,6 +53,7 @@ impl Coverage {
         &mut self,
         carried: &[&PackedManifest],
         stated: &[&PackedManifest],
+        reading: TextReading,
         is_due: impl Fn(&Manifest, usize) -> bool,
     ) {
         if carried.is_empty() || stated.is_empty() {
@@ -63,7 +62,7 @@ impl Coverage {
         let stated = Vec::from_iter(stated.iter().map(|document| intake::with_codes(document)));
         let items = || stated.iter().flat_map(|document| &document.goods);
         let headings = BTreeSet::from_iter(items().filter_map(heading));
-        let chapters = BTreeSet::from_iter(items().flat_map(controlled_chapters));
+        let chapters = BTreeSet::from_iter(items().flat_map(|item| reading.controlled_chapters(item)));
         let stated_words = BTreeSet::from_iter(items().flat_map(words));
         let is_fully_coded =
             !headings.is_empty() && items().all(|item| heading(item).is_some() || words(item).is_empty());
@@ -84,7 +83,7 @@ impl Coverage {
                 let has_same_words =
                     words.is_subset(&stated_words) && (own.is_none() || !(is_fully_coded || words.is_empty()));
                 self.has_unmatched_item |= !has_same_heading && !has_same_words;
-                omitted.extend(&controlled_chapters(item) - &chapters);
+                omitted.extend(&reading.controlled_chapters(item) - &chapters);
             }
         }
         self.has_unmatched_item |= !omitted.is_empty();
@@ -118,14 +117,4 @@ fn heading(item: &GoodsItem) -> Option<&str> {
 
 fn words(item: &GoodsItem) -> BTreeSet<String> {
     GoodsText::read(&item.description).words().map(singular).collect()
-}
-
-/// Returns the controlled chapters that the item's code or words name.
-pub(super) fn controlled_chapters(item: &GoodsItem) -> BTreeSet<&'static str> {
-    let coded = CONTROLLED_CHAPTERS
-        .into_iter()
-        .filter(|chapter| item.commodity_code.starts_with(chapter));
-    coded
-        .chain(GoodsText::read(&item.description).controlled_chapters())
-        .collect()
 }

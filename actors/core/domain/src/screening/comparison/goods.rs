@@ -7,7 +7,6 @@ use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
 use super::TextReading;
-use super::coverage::controlled_chapters;
 use crate::base::codec::to_bytes;
 use crate::base::detail::legacy;
 use crate::base::detail::{Detail, Value};
@@ -57,6 +56,7 @@ pub(super) fn worst_difference(
     };
     let has_known_words = known.goods.iter().any(|item| reading.names_goods(item));
     let known_chapters = OnceCell::new();
+    let controlled_chapters = |item: &GoodsItem| reading.controlled_chapters(item);
     let names_new_controlled_goods = |item: &GoodsItem| {
         let known =
             || known_chapters.get_or_init(|| BTreeSet::from_iter(known.goods.iter().flat_map(controlled_chapters)));

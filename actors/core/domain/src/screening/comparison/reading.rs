@@ -4,8 +4,11 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::freight::declarations::description_words;
-use crate::freight::goods_text::{GoodsText, intake};
+use crate::freight::goods_text::{GoodsText, LeadingQualifiers, intake};
 use crate::freight::manifest::{GoodsItem, Manifest};
+
+/// Tobacco, explosives and arms. A carrier's imprecise classification does not explain goods of these HS chapters.
+const CONTROLLED_CHAPTERS: [&str; 3] = ["24", "36", "93"];
 
 /// How descriptions are read.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -13,6 +16,8 @@ pub(crate) enum TextReading {
     /// Only the goods' words and labelled codes count.
     #[default]
     Parsed,
+    /// Like `Parsed`, with [`LeadingQualifiers::All`]. Used in cluster version 7.
+    ParsedV7,
     /// Every word counts, and no code does. Used before cluster version 7.
     Literal,
 }
@@ -20,14 +25,28 @@ pub(crate) enum TextReading {
 impl TextReading {
     pub(super) fn with_codes(self, manifest: &Manifest) -> Cow<'_, Manifest> {
         match self {
-            Self::Parsed => intake::with_codes(manifest),
+            Self::Parsed | Self::ParsedV7 => intake::with_codes(manifest),
             Self::Literal => Cow::Borrowed(manifest),
         }
     }
 
+    /// Returns the controlled chapters that the item's code or words name.
+    pub(super) fn controlled_chapters(self, item: &GoodsItem) -> BTreeSet<&'static str> {
+        let coded = CONTROLLED_CHAPTERS
+            .into_iter()
+            .filter(|chapter| item.commodity_code.starts_with(chapter));
+        let leading = match self {
+            Self::Parsed => LeadingQualifiers::OtherProducts,
+            Self::ParsedV7 | Self::Literal => LeadingQualifiers::All,
+        };
+        coded
+            .chain(GoodsText::read(&item.description).controlled_chapters(leading))
+            .collect()
+    }
+
     pub(super) fn names_goods(self, item: &GoodsItem) -> bool {
         match self {
-            Self::Parsed => GoodsText::read(&item.description).words().next().is_some(),
+            Self::Parsed | Self::ParsedV7 => GoodsText::read(&item.description).words().next().is_some(),
             Self::Literal => !item.description.is_empty(),
         }
     }
@@ -35,7 +54,7 @@ impl TextReading {
     /// Returns the goods' words. If a description names no goods, all its words count, so that replacing goods with
     /// stock phrases is a change.
     pub(super) fn words(self, item: &GoodsItem) -> Vec<String> {
-        let parsed = (self == Self::Parsed)
+        let parsed = (self != Self::Literal)
             .then(|| Vec::from_iter(GoodsText::read(&item.description).words().map(str::to_owned)));
         parsed
             .filter(|words| !words.is_empty())
