@@ -12,6 +12,7 @@ use portcullis_domain::policy::Policy;
 use portcullis_domain::selection::Indicator;
 
 use super::rules::VAGUE_RULE_WEIGHT;
+use super::vague::has_code_field;
 use super::{VagueGoods, named_goods, party_names};
 
 const VAGUE_WEIGHT: i32 = 5_000;
@@ -64,10 +65,7 @@ fn vagueness(case: &Inspection, vague_goods: &VagueGoods, policy: &Policy) -> Op
     {
         let items = vague_goods.classify(manifest);
         is_vague |= !items.vague.is_empty();
-        lacks_code |= items
-            .vague
-            .iter()
-            .any(|index| manifest.goods[*index].commodity_code.is_empty());
+        lacks_code |= items.vague.iter().any(|index| !has_code_field(&manifest.goods[*index]));
         has_precise_item |= items.has_precise_item;
     }
     // A trained model has measured the risk of a code, which is better than an assumption.

@@ -16,7 +16,7 @@ const COMMONLY_EXEMPT_WEIGHT: i32 = 3_000;
 /// The entry that declares goods as what they are.
 enum Required {
     UnNumber(&'static [u16]),
-    /// A commodity code in one of these chapters.
+    /// A commodity code in one of these chapters or headings.
     Code(&'static [&'static str]),
     /// Like `Code`, for goods so common that only a different code is notable.
     CodeIfAny(&'static [&'static str]),
@@ -81,7 +81,7 @@ fn listing(goods: ListedGoods) -> (Detail, Required, Detail, i32) {
         ),
         ListedGoods::Spirits => (
             detail!("indicator-named-spirits"),
-            Required::CodeIfAny(&["22"]),
+            Required::CodeIfAny(&["2207", "2208"]),
             detail!("indicator-source-wco"),
             STRONG_WEIGHT,
         ),
@@ -93,11 +93,8 @@ fn listing(goods: ListedGoods) -> (Detail, Required, Detail, i32) {
 pub(super) fn indicators(items: &[&GoodsItem], contradicted_codes: &[&str]) -> Vec<Indicator> {
     let un_numbers = BTreeSet::from_iter(items.iter().filter_map(|item| item.dangerous_goods));
     let codes = items.iter().map(|item| item.commodity_code.as_str());
-    let chapters = BTreeSet::from_iter(
-        codes
-            .filter(|code| !contradicted_codes.contains(code))
-            .filter_map(|code| code.get(..2)),
-    );
+    let declared = codes.filter(|code| !contradicted_codes.contains(code));
+    let classes = BTreeSet::from_iter(declared.flat_map(|code| [code.get(..2), code.get(..4)]).flatten());
     let (mut dangerous, mut controlled) = (None::<Indicator>, None);
     for item in items {
         for listed in GoodsText::read(&item.description).listed_goods() {
@@ -107,7 +104,7 @@ pub(super) fn indicators(items: &[&GoodsItem], contradicted_codes: &[&str]) -> V
                 Required::UnNumber(_) => (&mut dangerous, detail!("indicator-dangerous-undeclared", goods)),
                 Required::CodeIfAny(_) if item.commodity_code.is_empty() => continue,
                 Required::Code(fitting) | Required::CodeIfAny(fitting) => {
-                    if fitting.iter().any(|chapter| chapters.contains(chapter)) {
+                    if fitting.iter().any(|class| classes.contains(class)) {
                         continue;
                     }
                     (&mut controlled, detail!("indicator-controlled-undeclared", goods))

@@ -21,6 +21,7 @@ use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::{GoodsItem, Manifest};
 
 use super::VagueGoods;
+use super::vague::has_code_field;
 use crate::interpretation::Interpretation;
 
 /// Maximum absolute weight of all rules combined for one family, in milli-decibans.
@@ -132,12 +133,13 @@ pub fn matching_rules(manifest: &Manifest, equipment: &EquipmentId) -> Vec<Match
         undeclared,
         1_000,
     );
-    let is_unidentified = any_item(has_invalid_code)
+    let is_fully_coded = !any_item(lacks_valid_code_field);
+    let is_unidentified = !is_fully_coded
         && VAGUE_GOODS
             .classify(manifest)
             .vague
             .iter()
-            .any(|index| has_invalid_code(&goods[*index]));
+            .any(|index| lacks_valid_code_field(&goods[*index]));
     add_if(
         is_unidentified,
         "a vague goods description",
@@ -163,7 +165,7 @@ pub fn matching_rules(manifest: &Manifest, equipment: &EquipmentId) -> Vec<Match
         undeclared,
         2_000,
     );
-    let complete = mass.is_some_and(|mass| mass > 0) && !any_item(has_invalid_code);
+    let complete = mass.is_some_and(|mass| mass > 0) && is_fully_coded;
     let is_consistent = laden && !lacks_goods_items && complete && !malformed_id && !any_item(net_above_gross);
     add_if(
         is_consistent,
@@ -238,6 +240,10 @@ fn findings(manifest: &Manifest) -> Vec<Finding> {
 
 fn net_above_gross(item: &GoodsItem) -> bool {
     matches!((item.net_mass_g, item.gross_mass_g), (Some(net), Some(gross)) if net > gross)
+}
+
+fn lacks_valid_code_field(item: &GoodsItem) -> bool {
+    has_invalid_code(item) || !has_code_field(item)
 }
 
 /// HS headings have 4 digits, subheadings have 6, and national codes have 8 to 12.

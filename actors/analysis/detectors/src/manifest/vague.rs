@@ -9,7 +9,7 @@ use portcullis_domain::detail;
 use portcullis_domain::detail::Value;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::goods_text::{GoodsText, singular};
-use portcullis_domain::manifest::Manifest;
+use portcullis_domain::manifest::{GoodsItem, Manifest};
 
 /// Words that apply to any goods or to a whole industry.
 const GENERIC: &str = "accessory accessories adapter adaptor agricultural aid apparatus apparel appliance art article artwork \
@@ -48,6 +48,9 @@ const PACKAGING: &str = "bag bale barrel bottle box bundle carton case colli con
     package packaging packed packet pair pallet parcel pc pcs piece pkg plt pouch roll sack set skid stillage tub unit";
 
 const MATERIALS: &str = "iron leather metal plastic polyester rubber steel synthetic wood wooden";
+
+/// These words say what packaging is made for, as in `steel food containers`.
+const PURPOSES: [&str; 6] = ["cosmetic", "food", "gift", "kitchen", "tool", "waste"];
 
 /// Maximum number of goods items listed in a finding.
 const MAX_LISTED_ITEMS: usize = 10;
@@ -121,7 +124,7 @@ impl VagueGoods {
                 continue;
             }
             // Some sources send only codes.
-            let is_code_only = words.is_empty() && (!item.commodity_code.is_empty() || item.dangerous_goods.is_some());
+            let is_code_only = words.is_empty() && (has_code_field(item) || item.dangerous_goods.is_some());
             match is_code_only || self.identifies_goods(words) {
                 true => result.has_precise_item = true,
                 false => result.vague.push(index),
@@ -132,8 +135,13 @@ impl VagueGoods {
 
     fn identifies_goods(&self, words: &[String]) -> bool {
         // `steel drums` identifies goods, but `steel parts in drums` and `general cargo on wooden pallets` do not.
-        let is_packaging = matches!(words, [.., material, packaging] if self.materials.contains(material) && self.packaging.contains(packaging));
-        (is_packaging && !words.iter().any(|word| self.generic.contains(word)))
+        let before_packaging = match words {
+            [rest @ .., purpose, last] if PURPOSES.contains(&purpose.as_str()) && self.packaging.contains(last) => rest,
+            [rest @ .., last] if self.packaging.contains(last) => rest,
+            _ => &[],
+        };
+        let is_packaging = before_packaging.last().is_some_and(|word| self.materials.contains(word));
+        (is_packaging && !before_packaging.iter().any(|word| self.generic.contains(word)))
             || self.specific_words(words).next().is_some()
     }
 
@@ -149,6 +157,17 @@ impl VagueGoods {
     }
 }
 
+/// Returns whether an item has a code that was not copied from its description. The sender can write anything there,
+/// so such a code must lower no risk.
+pub(super) fn has_code_field(item: &GoodsItem) -> bool {
+    let code = item.commodity_code.as_str();
+    let is_copied = || {
+        let text = GoodsText::read(&item.description);
+        text.commodity_codes().iter().any(|written| written == code)
+    };
+    !code.is_empty() && !(item.description.contains(|c: char| c.is_numeric()) && is_copied())
+}
+
 /// Returns the words of a description that name its goods, in the singular.
 pub(super) fn normalised_words(description: &str) -> Vec<String> {
     GoodsText::read(description).words().map(singular).collect()
@@ -156,8 +175,6 @@ pub(super) fn normalised_words(description: &str) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use portcullis_domain::manifest::GoodsItem;
-
     use super::*;
     use crate::test_data;
 

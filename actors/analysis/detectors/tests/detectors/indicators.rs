@@ -343,3 +343,36 @@ fn planted_indicators_are_scanned_on_the_first_day() {
         assert!(budget_percent < 10 || 100 * caught >= 80 * PLANTED, "{caught}");
     }
 }
+
+fn risk_of(description: &str, code: &str) -> i32 {
+    let mut port = Port::new(Version::NEWEST, selective_policy(10));
+    let case = port.announce(load(description, code));
+    let weights = interpret(&case.manifest, &case.equipment, &ManifestModels::none()).weights;
+    let indicators = document_indicators(&case, &[], &port.vague_goods, &port.policy);
+    let from_rules = weights.for_family(portcullis_domain::evidence::ThreatFamily::Undeclared);
+    from_rules + indicators.iter().map(|indicator| indicator.weight).sum::<i32>()
+}
+
+#[test]
+fn a_code_in_the_description_earns_no_credit() {
+    for description in ["OAK CHAIRS", "GENERAL CARGO", "FREIGHT PREPAID"] {
+        let with_code = format!("{description} HS CODE 940169");
+        assert_eq!(risk_of(&with_code, ""), risk_of(description, ""), "{description}");
+        assert!(risk_of(description, "940169") < risk_of(description, ""));
+    }
+}
+
+#[test]
+fn spirits_need_their_own_heading_and_cigarettes_count_after_any_adjective() {
+    let risks = [
+        ("VODKA", "220860"),
+        ("VODKA", "220110"),
+        ("VODKA HS CODE 220110", ""),
+        ("900 CARTONS FILTER CIGARETTES", ""),
+        ("CIGARETTE FILTERS", ""),
+        ("STEEL FOOD CONTAINERS", ""),
+        ("STEEL PARTS IN CONTAINERS", ""),
+    ];
+    let risks = risks.map(|(description, code)| risk_of(description, code));
+    assert_eq!(risks, [-1_000, 6_000, 7_000, 7_000, 0, 0, 5_000]);
+}
