@@ -203,7 +203,10 @@ fn without_editors_words(name: &str) -> Option<String> {
     ];
     let words = Vec::from_iter(name.split(' '));
     let is_editors = |part: &[&str]| {
-        let letters = part.iter().flat_map(|word| word.bytes()).filter(u8::is_ascii_alphabetic);
+        let letters = part
+            .iter()
+            .flat_map(|word| word.bytes())
+            .filter(u8::is_ascii_alphabetic);
         let letters = Vec::from_iter(letters.map(|letter| letter.to_ascii_lowercase()));
         let is_word = |stem: &&str| letters.starts_with(stem.as_bytes()) && letters.len() <= stem.len() + 3;
         STEMS.iter().any(is_word)

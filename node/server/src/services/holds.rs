@@ -125,7 +125,9 @@ impl Core {
             request: request.parse().expect("a digest is a valid request id"),
             ..context.clone()
         };
-        self.write(context.command(hold_command(key, note)), rpc).await.map(drop)
+        self.write(context.command(hold_command(key, note)), rpc)
+            .await
+            .map(drop)
     }
 
     pub(super) async fn list_holds(

@@ -140,7 +140,9 @@ impl VagueGoods {
             [rest @ .., last] if self.packaging.contains(last) => rest,
             _ => &[],
         };
-        let is_packaging = before_packaging.last().is_some_and(|word| self.materials.contains(word));
+        let is_packaging = before_packaging
+            .last()
+            .is_some_and(|word| self.materials.contains(word));
         (is_packaging && !before_packaging.iter().any(|word| self.generic.contains(word)))
             || self.specific_words(words).next().is_some()
     }

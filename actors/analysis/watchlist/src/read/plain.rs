@@ -1,6 +1,5 @@
 //! Parses a port's own lists of parties, vessels and containers, with one entry per row of a CSV file or workbook.
 
-use portcullis_domain::equipment::EquipmentId;
 use super::cell_names::{CommaMode, add_split_names};
 use super::cell_numbers::extract_identifiers;
 use super::table::{self, Header, Row, Table};
@@ -11,6 +10,7 @@ use crate::error::ListError;
 use crate::list::{
     Entry, EntryKind, Format, IdentifierKind, MAX_ENTRIES, is_container_number, is_imo_number, normalize_identifier,
 };
+use portcullis_domain::equipment::EquipmentId;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Column {

@@ -274,6 +274,10 @@ fn a_listed_container_is_found_without_its_check_digit_or_with_one_wrong_charact
         ("MSKU1237765", false),
     ] {
         let index = index(format!("Container\n{listed}\n"));
-        assert_eq!(index.check_identifier("MSKU1234565").unwrap().len(), is_hit.into(), "{listed}");
+        assert_eq!(
+            index.check_identifier("MSKU1234565").unwrap().len(),
+            is_hit.into(),
+            "{listed}"
+        );
     }
 }

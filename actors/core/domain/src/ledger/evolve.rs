@@ -132,8 +132,8 @@ impl Ledger {
         let blockers_cancel_permits = self.is_rule_active(Rule::ReportsAreReconciled);
         let is_hold = matches!(event, Event::HoldPlaced { .. } | Event::StopApplied { .. });
         let removes_cause = matches!(event, Event::StopRemoved { .. } | Event::CauseRemoved { .. });
-        let awaited_lane = (removes_cause && self.defers_release(no))
-            || self.cases.get(no).is_some_and(|case| case.lacks_due_check());
+        let awaited_lane =
+            (removes_cause && self.defers_release(no)) || self.cases.get(no).is_some_and(|case| case.lacks_due_check());
         self.cases.update(no, |case| {
             let is_cleared = |case: &Inspection| matches!(case.stage, Stage::Released | Stage::Observed);
             let (had_find, was_cleared) = (case.has_find(), is_cleared(case));

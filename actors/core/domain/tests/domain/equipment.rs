@@ -85,7 +85,10 @@ proptest! {
 #[test]
 fn a_number_is_found_without_its_check_digit_and_after_any_typing_error_that_makes_it_invalid() {
     let right = EquipmentId::new("MSKU1234565").unwrap();
-    assert_eq!(EquipmentId::new("MSKU 123456").unwrap().completed(), Some(right.clone()));
+    assert_eq!(
+        EquipmentId::new("MSKU 123456").unwrap().completed(),
+        Some(right.clone())
+    );
     assert_eq!((right.completed(), right.corrections()), (None, Vec::new()));
     for (at, typed) in (0..11).flat_map(|at| ['7', 'O'].map(|typed| (at, typed))) {
         let mut text = right.to_string();

@@ -78,7 +78,9 @@ pub(super) fn header_rows(sheet: &Sheet, mapping: &Mapping) -> Vec<(usize, usize
     for (index, (_, row)) in sheet.rows.iter().enumerate() {
         let has_container_number = |columns: &[usize]| {
             let mut cells = columns.iter().map(|index| cell(row, *index));
-            cells.any(|text| parse_container_number(text).is_some() || multi_value::split_container_parts(text).is_some())
+            cells.any(|text| {
+                parse_container_number(text).is_some() || multi_value::split_container_parts(text).is_some()
+            })
         };
         if let Some((index, recognised_count, columns)) =
             best_candidate.take_if(|(.., columns)| has_container_number(columns))

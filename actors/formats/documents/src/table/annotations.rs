@@ -87,7 +87,9 @@ impl<'b> Package<'b> {
         let part_exists = self.scan(&part, |node| match node {
             Node::Open("row", tag) => {
                 position = (attribute(tag, "r").parse().unwrap_or(position.0.saturating_add(1)), 0);
-                annotations.hidden_rows.extend(is_set(tag, "hidden").then_some(position.0));
+                annotations
+                    .hidden_rows
+                    .extend(is_set(tag, "hidden").then_some(position.0));
             }
             Node::Open("col", tag) => annotations.has_hidden_columns |= is_set(tag, "hidden"),
             Node::Open("c", tag) => {

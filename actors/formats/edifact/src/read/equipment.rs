@@ -363,7 +363,9 @@ impl Equipment {
                 .or_else(|| self.mass_without_tare(&manifest));
         }
         if manifest.empty {
-            let tare = tare::estimate(&manifest).mass_g.saturating_mul(1 + self.attached.len() as u64);
+            let tare = tare::estimate(&manifest)
+                .mass_g
+                .saturating_mul(1 + self.attached.len() as u64);
             // A manifest often states the tare as the gross weight of an empty container.
             let total = self.verified_gross_g.max(self.gross_with_tare_g).max(self.cargo_g);
             manifest.gross_mass_g = total

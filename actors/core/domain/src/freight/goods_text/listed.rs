@@ -14,7 +14,8 @@ const QUALIFIER_DISTANCE: usize = 2;
 /// Qualifiers of every term.
 const COMMON_QUALIFIERS: &str = "empty imitation machine machinery toy";
 /// The only qualifiers that also count before tobacco, arms and spirits.
-const OTHER_PRODUCTS: &str = "airsoft allume electronic empty glue grease imitation papel papier replica spray toy water";
+const OTHER_PRODUCTS: &str =
+    "airsoft allume electronic empty glue grease imitation papel papier replica spray toy water";
 /// After these words, a term in the singular is a colour.
 const COLOURED: &str = "color colour leather";
 

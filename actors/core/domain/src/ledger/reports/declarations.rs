@@ -11,7 +11,9 @@ use crate::base::finding::{Finding, FindingCode, is_exercise};
 use crate::base::id::SourceId;
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::freight::amendment::Amendment;
-use crate::freight::consignments::{consignment_bills, discount_masses, merge_consignments, repeated_bills, without_consignments};
+use crate::freight::consignments::{
+    consignment_bills, discount_masses, merge_consignments, repeated_bills, without_consignments,
+};
 use crate::freight::declarations::{corrects_plan, lacks_cargo_info};
 use crate::freight::document::DocumentKind;
 use crate::freight::equipment::EquipmentId;

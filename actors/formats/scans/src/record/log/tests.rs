@@ -395,7 +395,10 @@ fn totals_are_skipped_in_any_language_and_trucks_never() {
 fn a_voided_ticket_has_no_weighing() {
     let mapping = format!("{SCALE}voided = ['Status[.=VOID]']");
     let rows = ["41200,VOID", "29900,OK", "29800,"].map(|cells| format!("1,2026-03-01 12:00:00,,X1,{cells}\n"));
-    let records = read(format!("Ticket,Time,Container,Plate,Gross,Status\n{}", rows.concat()), &mapping);
+    let records = read(
+        format!("Ticket,Time,Container,Plate,Gross,Status\n{}", rows.concat()),
+        &mapping,
+    );
     let results = Vec::from_iter(records.iter().map(|item| measurement_or_problems(&item.record)));
     assert!(results[0].contains("voided"), "{results:?}");
     assert_eq!(results[1..], [r#"{"gross_kg":29900}"#, r#"{"gross_kg":29800}"#]);
