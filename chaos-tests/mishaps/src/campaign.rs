@@ -24,6 +24,8 @@ pub struct Campaign {
     runner: Runner,
     /// Each draws one of a seed's stories.
     draws: &'static [fn(u64) -> Story],
+    /// If set, stories with another number of mishaps are left out.
+    pub mishap_count: Option<usize>,
     /// Whether the threat of a faultless story takes two officers to release.
     takes_two_officers: BTreeMap<Story, bool>,
 }
@@ -64,6 +66,7 @@ impl Campaign {
             version,
             runner: Runner::new(version)?,
             draws: &[Story::draw, Story::draw_with_paperwork],
+            mishap_count: None,
             takes_two_officers: BTreeMap::new(),
         })
     }
@@ -78,9 +81,11 @@ impl Campaign {
         let mut report = Report::default();
         let (draws, seeds) = (self.draws, Vec::from_iter(seeds));
         report.seeds = seeds.len();
+        let mishap_count = self.mishap_count;
         for (seed, story) in seeds
             .into_iter()
             .flat_map(|seed| draws.iter().map(move |draw| (seed, draw(seed))))
+            .filter(|(_, story)| mishap_count.is_none_or(|count| story.mishaps.len() == count))
         {
             if let Some(format) = story.format {
                 *report.formats.entry(format).or_default() += 1;
@@ -122,9 +127,11 @@ impl Campaign {
     /// Runs the seeds on `jobs` threads. The report is the same as that of [`Self::run`].
     pub fn run_in_parallel(&self, seeds: impl IntoIterator<Item = u64>, jobs: usize) -> Result<Report> {
         let (version, draws, seeds) = (self.version, self.draws, Vec::from_iter(seeds));
+        let mishap_count = self.mishap_count;
         let run = move |part: &[u64]| {
             Self {
                 draws,
+                mishap_count,
                 ..Self::new(version)?
             }
             .run(part.iter().copied())

@@ -36,6 +36,9 @@ struct Args {
     /// Play only each seed's story with varied documents.
     #[arg(long, conflicts_with_all = ["workload", "transports"])]
     documents: bool,
+    /// Play only the stories with this number of mishaps.
+    #[arg(long, value_name = "COUNT", conflicts_with_all = ["workload", "transports", "explain"])]
+    mishaps: Option<usize>,
     /// The cluster version whose rules apply, from 7.
     #[arg(long, default_value_t = Version::NEWEST.number(), value_parser = clap::value_parser!(u32).range(7..))]
     cluster_version: u32,
@@ -55,6 +58,7 @@ fn main() -> Result<ExitCode> {
     }
     let seeds = args.first_seed..args.first_seed.saturating_add(args.seeds);
     let mut campaign = Campaign::new(version)?;
+    campaign.mishap_count = args.mishaps;
     if args.documents {
         campaign.keep_only_paperwork();
     }
