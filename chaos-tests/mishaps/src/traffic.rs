@@ -273,7 +273,9 @@ impl Traffic {
             .iter_mut()
             .filter(|record| matches!(record.source, Source::Camera | Source::Scale))
         {
-            row.follows_broken_row = ends_broken.insert((row.lane, row.source), row.is_broken()) == Some(true);
+            // The row after an archived one starts a new file.
+            let is_open_ended = row.is_broken() && !row.file_is(FileFault::Archived);
+            row.follows_broken_row = ends_broken.insert((row.lane, row.source), is_open_ended) == Some(true);
         }
         Self { records, backlogs }
     }

@@ -276,7 +276,7 @@ fn a_listed_container_is_found_without_its_check_digit_or_with_one_wrong_charact
         let index = index(format!("Container\n{listed}\n"));
         assert_eq!(
             index.check_identifier("MSKU1234565").unwrap().len(),
-            is_hit.into(),
+            usize::from(is_hit),
             "{listed}"
         );
     }

@@ -248,7 +248,7 @@ fn plain_list_supports_title_row_single_column_and_kind_column() {
 
 #[test]
 fn ignored_columns_skipped_rows_and_malformed_numbers_are_reported() {
-    let warnings = read("Container,Colour\nFLDU000050,red\n,blue\n").warnings.join("\n");
+    let warnings = read("Container,Colour\nFLDU00005,red\n,blue\n").warnings.join("\n");
     for part in [
         "ignored columns: \"Colour\"",
         "line 2: the container number",

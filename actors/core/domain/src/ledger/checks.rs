@@ -94,6 +94,7 @@ impl Ledger {
         no: InspectionNo,
         scan: &Scan,
         evidence: &[Evidence],
+        is_copy: bool,
     ) -> Verdict {
         let shows_pass = !scan.is_notice() && !scan.is_joined() && scan.uploader().is_none();
         let Some(lane) = scan.origin.lane().filter(|_| shows_pass) else {
@@ -115,7 +116,7 @@ impl Ledger {
             gap.due &= !(skips_x_ray && gap.modality == Modality::Radiography);
             let mut own = evidence.iter().filter(|item| item.modality == gap.modality);
             match gap.due {
-                true => own.all(is_inconclusive) || scan.is_damaged(),
+                true => own.all(is_inconclusive) || scan.is_damaged() || is_copy,
                 false => own.next().is_none(),
             }
         });

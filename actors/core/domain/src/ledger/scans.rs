@@ -334,7 +334,7 @@ impl Ledger {
         for evidence in analysis.evidence.iter().filter(|_| self.stops_failed_checks()) {
             require_review_of_mismatches(&mut verdict, evidence, scan.containers);
         }
-        let verdict = self.with_scan_gaps(verdict, inspection, &scan, &analysis.evidence);
+        let verdict = self.with_scan_gaps(verdict, inspection, &scan, &analysis.evidence, copy_of.is_some());
         let mut suspicion = self.unsigned_suspicion(case.map(Arc::as_ref), &scan, &analysis, &verdict);
         // An officer who cleared an earlier mismatch has not seen this number.
         if case.is_some_and(|case| others.iter().any(|number| !case.has_read_other_number(number))) {

@@ -224,18 +224,22 @@ impl Aligner<'_> {
         let candidates = self.candidates(device);
         let window_ms = self.input.devices[device].window_ms;
         let best = self.match_within(&candidates, window_ms, window_ms);
-        // A standing queue shifts every record by one truck, and leaves only an extra record at one end and a lost one
-        // at the other. If longer waits explain more faults, an adverse record also counts for its truck in that queue.
-        let has_adverse = candidates.measurements.iter().any(|item| self.is_adverse(item));
+        // A standing queue or a wrong clock shifts every record by one truck, and leaves only an extra record at one end
+        // and a lost one at the other. If longer waits explain more faults, a truck may have its record of that matching.
+        let is_shift_harmful = !self.are_interchangeable(&Vec::from_iter(&candidates.measurements))
+            || candidates.measurements.iter().any(|item| self.is_adverse(item));
         let queued = |open_ms| {
-            let matching = (has_adverse && best.least > 0)
+            let matching = (is_shift_harmful && best.least > 0)
                 .then(|| self.match_within(&candidates, window_ms.max(QUEUE_STEP_MS), open_ms));
             let explaining = matching.filter(|matching| matching.least < best.least);
             explaining.map_or_else(Vec::new, |matching| matching.pairs_within(0).collect())
         };
         let (mut suspected, proven) = (queued(window_ms.max(QUEUE_STEP_MS)), queued(0));
-        suspected.retain(|pair| {
-            self.is_adverse(&candidates.measurements[pair.1]) && !best.pairs_within(0).any(|known| known == *pair)
+        suspected.retain(|&(truck, item)| {
+            let choices = best.records_of(truck, 0).chain([item]);
+            let choices = Vec::from_iter(choices.map(|choice| &candidates.measurements[choice]));
+            let is_harmful = self.is_adverse(&candidates.measurements[item]) || !self.are_interchangeable(&choices);
+            is_harmful && best.records_of(truck, 0).all(|known| known != item)
         });
         let queue_ms = if suspected.is_empty() { 0 } else { QUEUE_STEP_MS };
         self.wait_ms = self
@@ -371,7 +375,7 @@ impl Aligner<'_> {
         choices.len() == 1 || contents.iter().all(|content| content.is_quiet && are_alike(content))
     }
 
-    /// `suspected` pairs trucks with the adverse records that a queue may give them.
+    /// `suspected` pairs trucks with the adverse or different records that a queue may give them.
     fn credit_trucks(&mut self, candidates: &Candidates, best: &Matching, suspected: &[(usize, usize)]) {
         let mut is_taken = vec![false; candidates.measurements.len()];
         let mut credits = Vec::new();

@@ -25,7 +25,8 @@ use serde::Deserialize;
 pub use self::log::{LOG_HEAD_BYTES, LogReader, LogRecord};
 use self::measurement::{DecimalMarkSetting, MassUnit};
 pub use self::names::{
-    container_numbers_in, container_numbers_in_path, end_of_date_in, glob_matches, kind_from_extension,
+    completed_numbers_in, container_numbers_in, container_numbers_in_path, end_of_date_in, glob_matches,
+    kind_from_extension,
 };
 use self::names::{is_valid_number, join_number_parts, parse_container_field};
 

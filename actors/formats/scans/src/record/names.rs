@@ -62,6 +62,14 @@ pub fn container_numbers_in_path(path: &str) -> Vec<String> {
         .unwrap_or_default()
 }
 
+/// Finds the numbers that lack only their check digit, and returns them with it.
+pub fn completed_numbers_in(text: &str) -> Vec<String> {
+    let words = text.split(|c: char| !c.is_ascii_alphanumeric());
+    let numbers = words.filter_map(|word| EquipmentId::new(word).ok()?.completed());
+    let containers = numbers.map(|number| number.to_string());
+    containers.filter(|number| number.as_bytes()[3] == b'U').collect()
+}
+
 pub(super) fn is_valid_number(text: &str) -> bool {
     EquipmentId::new(text).is_ok_and(|number| number.findings().is_empty())
 }

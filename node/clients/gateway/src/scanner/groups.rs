@@ -8,8 +8,8 @@ use std::time::Duration;
 use portcullis_command::failure::Failure;
 use portcullis_domain::scan::FileKind;
 use portcullis_scans::record::{
-    LogRecord, RECORD_BYTES_MAX, Record, RecordError, container_numbers_in, container_numbers_in_path, end_of_date_in,
-    glob_matches, kind_from_extension,
+    LogRecord, RECORD_BYTES_MAX, Record, RecordError, completed_numbers_in, container_numbers_in,
+    container_numbers_in_path, end_of_date_in, glob_matches, kind_from_extension,
 };
 
 use super::catalog::Catalog;
@@ -145,7 +145,8 @@ impl ScanGroup {
         // Numbers in paths are more reliable than numbers in the text, so list them first.
         let in_text = std::mem::take(&mut record.mentioned);
         if record.has_missing_or_invalid_number() {
-            record.add_mentioned_numbers([in_paths, in_directory, in_text].concat());
+            let completed = completed_numbers_in(&path(&self.primary));
+            record.add_mentioned_numbers([in_paths, in_directory, completed, in_text].concat());
         }
         // A lone, well-formed file of unknown layout may just be a list of containers. Marking it as damaged would stop
         // every container that it lists.

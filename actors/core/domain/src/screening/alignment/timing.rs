@@ -101,7 +101,8 @@ pub(super) fn true_spans(input: &LaneInput) -> Vec<Interval> {
     let mut spans = Vec::from_iter(input.records.iter().map(|record| record.stated));
     for device in 0..input.devices.len() {
         let (indices, arrivals) = arrivals_of(input, device);
-        let (mut indices, mut latest) = (indices.into_iter(), Timestamp::ZERO);
+        let swap_ms = 2 * input.devices[device].window_ms + TRANSIT_MS;
+        let (mut indices, mut latest, mut previous) = (indices.into_iter(), Timestamp::ZERO, Timestamp::ZERO);
         for delivery in deliveries(&arrivals) {
             let least_ms = delivery.iter().map(lag_ms).min();
             let error_ms = least_ms.filter(|lag_ms| *lag_ms <= SLOW_CLOCK_MAX_MS).unwrap_or(0);
@@ -109,13 +110,14 @@ pub(super) fn true_spans(input: &LaneInput) -> Vec<Interval> {
                 let (span, record) = (&mut spans[index], &input.records[index]);
                 // A device delivers in order, so this record is late or has a wrong time.
                 let is_misplaced = span.until.plus_millis(SLOW_CLOCK_MAX_MS) < latest && record.reads.is_empty();
+                // A clock that is set back can swap two records that fit each other's trucks.
+                let set_back_ms = Some(previous.millis_since(span.until)).filter(|ms| *ms <= swap_ms);
+                let slow_ms = error_ms.saturating_sub(TRANSIT_MS).max(set_back_ms.unwrap_or(0));
                 span.until = match is_misplaced {
                     true => record.received_at,
-                    false => record
-                        .received_at
-                        .min(span.until.plus_millis(error_ms.saturating_sub(TRANSIT_MS))),
+                    false => record.received_at.min(span.until.plus_millis(slow_ms)),
                 };
-                span.from = span.from.min(span.until);
+                (span.from, previous) = (span.from.min(span.until), record.stated.until);
             }
             latest = delivery
                 .iter()

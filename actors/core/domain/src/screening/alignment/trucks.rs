@@ -22,7 +22,7 @@ pub(super) struct Truck {
     pub(super) has_conflict: bool,
     /// Its number is the previous truck's, and comes from only one of several readers, which may be stuck.
     is_number_repeated: bool,
-    /// The records that only their time links to the truck's numbers.
+    /// The records that only their time links to the truck's numbers, or whose own number is unlike those.
     pub(super) doubtful: Vec<usize>,
 }
 
@@ -185,6 +185,16 @@ fn repeats_previous(records: &[LaneRecord], index: usize) -> bool {
     !record.reads.is_empty() && previous.is_some_and(|previous| previous.reads == record.reads)
 }
 
+/// Whether all of a record's numbers are too far from `visits` to be misreads of them. Then the valid number may be the
+/// wrong one.
+fn reads_other_number(record: &LaneRecord, visits: &[VisitRef]) -> bool {
+    let is_close = |read: &Read| {
+        let mut numbers = visits.iter().map(|visit| &visit.1);
+        numbers.any(|number| edit_distance(&read.visit.1, number) <= MISREAD_CHARS_MAX)
+    };
+    !record.reads.is_empty() && !record.reads.iter().any(is_close)
+}
+
 /// `unidentified` lists the records that no plate or similar number has linked to a valid one.
 fn describe(input: &LaneInput, spans: &[Interval], mut group: Group, unidentified: &[usize]) -> Truck {
     let records = &input.records;
@@ -236,6 +246,12 @@ fn describe(input: &LaneInput, spans: &[Interval], mut group: Group, unidentifie
     let containers = containers.max().unwrap_or(1).max(1);
     if visits.len() < containers {
         visits.extend(misread.iter().cloned());
+    } else {
+        doubtful.extend(
+            group
+                .iter()
+                .filter(|index| reads_other_number(&records[**index], &visits)),
+        );
     }
     let times = group.iter().map(|index| spans[*index]);
     Truck {

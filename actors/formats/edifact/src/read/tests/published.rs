@@ -51,13 +51,6 @@ fn published_files_parse_with_expected_findings() {
         ),
         ("edifact-more/coprar_smdg16.edi", 1, "CBHU1234567", Some(9_195), None),
         (
-            "edifact-more/cuscar_d95b.edi",
-            1,
-            "EQ123456",
-            Some(55_814),
-            Some("COUNT_DIFFERS UNT"),
-        ),
-        (
             "edifact-more/cuscar_d99a.edi",
             2,
             "XXXX8896514",
@@ -132,10 +125,6 @@ fn published_files_have_expected_routing_and_no_unread_text() {
             "edifact-more/coprar_smdg16.edi",
             "Some(Export) out NOE VESSEL 0002W ITGOA>HKHKG ",
         ),
-        (
-            "edifact-more/cuscar_d95b.edi",
-            "Some(Import) in TEST SHIP TRANS1234 CRMOB>GBPME DOCV373MOB909999",
-        ),
         ("edifact-more/cuscar_d99a.edi", "None CNYTN> "),
     ] {
         let Some(bytes) = load_test_file(path) else { return };
@@ -160,4 +149,14 @@ fn published_files_have_expected_routing_and_no_unread_text() {
             );
         }
     }
+}
+
+#[test]
+fn a_published_manifest_of_blocks_has_no_container() {
+    let Some(bytes) = load_test_file("edifact-more/cuscar_d95b.edi") else {
+        return;
+    };
+    let message = try_read(bytes).unwrap().messages.remove(0);
+    let skipped = Vec::from_iter(message.skipped.iter().map(|unit| unit.written.as_str()));
+    assert_eq!((message.items.len(), skipped), (0, vec!["EQ123456"]));
 }

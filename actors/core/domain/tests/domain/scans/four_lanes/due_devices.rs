@@ -1,8 +1,11 @@
 //! A container that is seen on a lane stays until each of the lane's devices has measured it, under every policy.
 
+use portcullis_domain::command::VisitCommand;
 use portcullis_domain::explanation::Status;
+use portcullis_domain::visit::{Agency, StopKey, StopTarget};
 
 use super::*;
+use crate::selection::port::NOTE;
 
 const WAIT: Option<Instruction> = Some(Instruction::Wait);
 

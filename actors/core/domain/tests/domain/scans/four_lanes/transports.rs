@@ -118,7 +118,7 @@ fn another_containers_image_needs_a_new_scan_and_an_officer() {
         assert_state(
             site,
             Stage::Queued,
-            &[Blocker::SuspiciousScan, Blocker::Scan],
+            &[Blocker::SuspiciousScan, Blocker::Scan, Blocker::MissingEvidence],
             &["scan"],
         );
         send(site, second, CONTAINER, 2, CLEAN);
