@@ -8,7 +8,7 @@ use std::ops::Range;
 
 use crate::files::INCOMPLETE_TIMEOUT_S;
 use crate::mishap::FieldFault::{Coarse, Missing, Unreadable, Wrong};
-use crate::mishap::{DeviceFault, Field, Mishap, Source, TruckFault};
+use crate::mishap::{DeviceFault, Field, FileFault, Mishap, Source, TruckFault};
 use crate::story::paperwork::{Habit, Paper};
 use crate::story::{CLEAR_GAP_S, Cargo, Feature, Story, Truck, YARD};
 use crate::traffic::{Record, TRIAL_LANE, Traffic};
@@ -253,7 +253,10 @@ impl Oracle<'_> {
 
     /// Returns when the gateway must have sent a record. It waits for the rest of one that is incomplete.
     fn sent_ms(&self, record: &Record) -> u64 {
-        let is_its_image = |other: &Record| other.is_whole_image() && other.written_ms <= record.written_ms;
+        let is_its_image = |other: &Record| {
+            let is_beside = other.file_is(FileFault::Archived) == record.file_is(FileFault::Archived);
+            other.is_whole_image() && other.written_ms <= record.written_ms && is_beside
+        };
         // A portal's file that does not parse looks as if it were still being written.
         let is_unparsed = [Field::Counts, Field::Background]
             .map(|field| record.fault(field))

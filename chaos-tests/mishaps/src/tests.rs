@@ -103,6 +103,14 @@ fn a_weighbridge_raises_an_alarm_at_its_fifth_equal_weighing() {
 }
 
 #[test]
+#[ignore = "slow: new-seeds"]
+fn late_tickets_of_a_slow_clock_and_doubtful_numbers_release_no_threat() {
+    assert_no_violation([
+        3_266, 300_283, 300_670, 301_027, 301_411, 302_570, 302_823, 503_927, 505_271,
+    ]);
+}
+
+#[test]
 fn a_slow_follower_does_not_shift_an_alarm_to_the_truck_in_front() {
     let mut campaign = Campaign::new(Version::NEWEST).unwrap();
     for wait_s in [50, 150] {

@@ -1,6 +1,6 @@
 //! The pairs of mishaps that cancel out: together they look like a faultless lane. `docs/contributing/mishaps.md` lists them.
 
-use crate::mishap::DeviceFault::Silent;
+use crate::mishap::DeviceFault::{ExportsInBatches, Silent};
 use crate::mishap::FileFault::{Late, Lost, Reordered};
 use crate::mishap::Mishap::{self, Device, File, Truck};
 use crate::mishap::Source::{Portal, Scale};
@@ -12,7 +12,7 @@ type PairTest = fn((Mishap, Mishap, usize)) -> bool;
 
 #[rustfmt::skip]
 const CANCELLING_PAIRS: &[(&str, PairTest)] = &[
-    ("LostBesideReversal", |pair| matches!(pair, (File(Portal | Scale, Lost | Late | Reordered) | Device(Portal | Scale, Silent), Truck(Reverses), 1))),
+    ("LostBesideReversal", |pair| matches!(pair, (File(Portal | Scale, Lost | Late | Reordered) | Device(Portal | Scale, Silent | ExportsInBatches), Truck(Reverses), 1))),
 ];
 
 /// Returns the name of the listed pair that a story's two mishaps form, if any.

@@ -1,6 +1,6 @@
 //! What exists is due: a container that is seen on a lane stays until each of that lane's due devices has measured it.
 
-use super::{Gap, Measurements};
+use super::{DeclaredValue, Gap, Measurements};
 use crate::base::id::Timestamp;
 use crate::screening::gate::Blocker;
 use crate::screening::inspection::{Inspection, Stage};
@@ -43,7 +43,11 @@ impl Inspection {
 
     fn needs_measurement(&self, sensor: Modality) -> bool {
         let manifest = &self.manifest;
-        let has_declared_mass = || manifest.empty || manifest.declared_mass_g().or(manifest.mass_bound_g()).is_some();
+        let has_declared_mass = || {
+            manifest.empty
+                || manifest.declared_mass_g().or(manifest.mass_bound_g()).is_some()
+                || self.undetermined_value(DeclaredValue::Mass).is_some()
+        };
         let is_waived = (sensor == Modality::Radiography && self.waived_scan().is_some())
             || self.visit.lane_work.signed_off.contains(&sensor);
         (sensor != Modality::Weighbridge || has_declared_mass())
