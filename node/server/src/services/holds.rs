@@ -22,7 +22,7 @@ use portcullis_wire::stop::{
 };
 use portcullis_wire::targeting::{check_note, encode_hold, encode_pending_approvals};
 use portcullis_wire::write::{encode_applied, encode_applied_with_warning};
-use tonic::Status;
+use tonic::{Code, Status};
 
 use super::targeting::{PAGE_SIZE, invalid};
 use super::{Core, LedgerRead, RpcContext};
@@ -46,30 +46,15 @@ fn hold_command(key: StopKey, note: Digest) -> ExternalBody {
     }
 }
 
-fn is_held(ledger: &Ledger, key: &StopKey) -> bool {
-    match (&key.target, key.agency) {
-        (StopTarget::Container(number), Agency::Customs) => ledger.hold_on(number).is_some(),
-        _ => ledger.has_agency_hold(key),
-    }
-}
-
-/// Adds a missing check digit, unless a case or hold has the number as it was typed. Also returns the other open
-/// containers that the number may stand for.
-fn resolve_number(ledger: &Ledger, key: StopKey) -> (StopKey, Vec<EquipmentId>) {
-    let StopTarget::Container(typed) = &key.target else {
-        return (key, Vec::new());
+/// Returns a number with its missing check digit, or the open containers that differ from an invalid one in one character.
+fn similar_numbers(ledger: &Ledger, target: &StopTarget) -> Vec<EquipmentId> {
+    let StopTarget::Container(typed) = target else {
+        return Vec::new();
     };
-    let is_open = |number: &EquipmentId| ledger.open_inspection(number).is_some();
-    match typed.completed() {
-        Some(number) if !is_open(typed) && !is_held(ledger, &key) => {
-            let target = StopTarget::Container(number);
-            (StopKey { target, ..key }, Vec::new())
-        }
-        completed => {
-            let similar = completed.into_iter().chain(typed.corrections()).filter(is_open);
-            (key, similar.collect())
-        }
-    }
+    let mut numbers = typed.corrections();
+    numbers.retain(|number| ledger.open_inspection(number).is_some());
+    numbers.extend(typed.completed());
+    numbers
 }
 
 impl Core {
@@ -86,48 +71,52 @@ impl Core {
             .personal
             .put_or_defer(request.reason.into_bytes(), rpc.timeout)
             .await?;
-        let (key, similar) = resolve_number(&self.consensus.view().ledger, key);
-        let applied = self
-            .write(context.clone().command(hold_command(key.clone(), note)), rpc)
-            .await?;
-        for number in &similar {
-            self.hold_similar(rpc, &context, (number, key.agency), note).await?;
-        }
+        // These come first, so that repeating a request that failed halfway completes it.
+        let similar_equipment_ids = self.hold_similar(rpc, &context, &key, note).await?;
+        let applied = self.write(context.command(hold_command(key, note)), rpc).await?;
         Ok(pb::PlaceHoldResponse {
             applied: Some(encode_applied_with_warning(&applied, warning)),
             inspection: match applied.answer {
                 Answer::OnHold { inspection } => Some(inspection.0),
                 _ => None,
             },
-            equipment_id: match key.target {
-                StopTarget::Container(number) => number.to_string(),
-                StopTarget::Bill(_) => String::new(),
-            },
-            similar_equipment_ids: similar.iter().map(ToString::to_string).collect(),
+            similar_equipment_ids,
         })
     }
 
-    /// Holds a container that a mistyped number may stand for. A retry derives the same request id.
+    /// Holds the containers that a mistyped number may stand for, as far as the caller may. Returns their numbers.
     async fn hold_similar(
         &self,
         rpc: &RpcContext,
         context: &Context,
-        (number, agency): (&EquipmentId, Agency),
+        typed: &StopKey,
         note: Digest,
-    ) -> Result<(), Status> {
-        let target = StopTarget::Container(number.clone());
-        let key = StopKey { target, agency };
-        if is_held(&self.consensus.view().ledger, &key) {
-            return Ok(());
+    ) -> Result<Vec<String>, Status> {
+        let (view, mut held) = (self.consensus.view(), Vec::new());
+        for number in similar_numbers(&view.ledger, &typed.target) {
+            let key = StopKey {
+                target: StopTarget::Container(number.clone()),
+                agency: typed.agency,
+            };
+            let is_held = match key.agency {
+                Agency::Customs => view.ledger.hold_on(&number).is_some(),
+                _ => view.ledger.has_agency_hold(&key),
+            };
+            if !is_held {
+                // A retry derives the same request id.
+                let request = Digest::of(format!("{}/{number}", context.request).as_bytes()).to_string();
+                let context = Context {
+                    request: request.parse().expect("a digest is a valid request id"),
+                    ..context.clone()
+                };
+                match self.write(context.command(hold_command(key, note)), rpc).await {
+                    Err(status) if status.code() == Code::PermissionDenied => continue,
+                    result => drop(result?),
+                }
+            }
+            held.push(number.to_string());
         }
-        let request = Digest::of(format!("{}/{number}", context.request).as_bytes()).to_string();
-        let context = Context {
-            request: request.parse().expect("a digest is a valid request id"),
-            ..context.clone()
-        };
-        self.write(context.command(hold_command(key, note)), rpc)
-            .await
-            .map(drop)
+        Ok(held)
     }
 
     pub(super) async fn list_holds(
@@ -253,7 +242,6 @@ impl Core {
         let context = decode_context(request.context).map_err(invalid)?;
         let key = decode_stop_key(&request.equipment_id, &request.bill, request.agency).map_err(invalid)?;
         self.check_agency(&rpc.caller, key.agency)?;
-        let (key, _) = resolve_number(&self.consensus.view().ledger, key);
         let reason = self.redact_for_hold(&key, request.reason).await?;
         let body = match key {
             StopKey {

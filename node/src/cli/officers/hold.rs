@@ -193,19 +193,11 @@ async fn place(
         bill: key.bill.clone(),
     };
     let placed = cluster.call(&request).await.map_err(with_option_name)?;
-    let key = HoldKey {
-        container: placed.equipment_id.parse().ok().or(key.container),
-        ..key
-    };
     let (target, mut extra_fields) = (key.target(), key.json());
     extra_fields["inspection"] = json!(placed.inspection);
     let similar = &placed.similar_equipment_ids;
     if !similar.is_empty() {
         extra_fields["similar_equipment_ids"] = json!(similar);
-        print_stderr(format!(
-            "warning: {target} is not a valid ISO 6346 number, so these similar containers are on hold too: {}",
-            similar.join(", ")
-        ));
     }
     let agency_suffix = match key.agency {
         Agency::Customs => String::new(),
@@ -217,10 +209,15 @@ async fn place(
             fetch_bill_or_warn(cluster, &key.bill).await,
         ),
         (None, _) => (format!("The {target} is on hold{agency_suffix}"), None),
+        _ if !similar.is_empty() => {
+            let numbers = similar.join(", ");
+            let message = format!("{target} is on hold{agency_suffix}, and so is {numbers}, which it may stand for");
+            (message, None)
+        }
         (_, Some(inspection)) => (format!("{target} (insp-{inspection}) is on hold{agency_suffix}"), None),
         (_, None) => {
             // Warn, because a hold on a mistyped number would never match a container.
-            if similar.is_empty() && key.container.iter().any(|number| !number.findings().is_empty()) {
+            if nonstandard_id.is_some() {
                 print_stderr(format!(
                     "warning: {target} is not a valid ISO 6346 number; check it for a typing error, or, {USE_BILL_HINT}"
                 ));

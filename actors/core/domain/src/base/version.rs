@@ -167,7 +167,7 @@ rules! {
     V8 PortalsProveSensitivity "Records carry their portal's background. A raised background, silent neutron detectors or a short pass is a fault.",
     V8 DevicesAreDue "Each measuring device of a lane is due, unless the office made it optional or two officers waived it.",
     V8 QualifiersHaveSides "A word before tobacco or arms hides them only if it names another product, unlike the one in `filter cigarettes`.",
-    V8 ConsignmentsCountOnce "A bill that is sent again under a new number, with the same code and mass, replaces its earlier version.",
+    V8 ConsignmentsCountOnce "A bill that is sent again under a new number, with the same code and mass, adds no mass.",
 }
 
 impl Version {

@@ -13,6 +13,9 @@ use crate::freight::manifest::Manifest;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::routing::BillNo;
 
+/// The field of the `SAME_LOAD` finding which says that documents repeat a consignment.
+pub(crate) const REPEATED_BILL_FIELD: &str = "bill";
+
 /// Returns the bills that identify a document's consignments. A master bill is ignored if there are house bills.
 pub(crate) fn consignment_bills(document: &Manifest) -> BTreeSet<&BillNo> {
     let routing = &document.routing;
@@ -62,49 +65,6 @@ pub(crate) fn without_consignments(document: &Manifest, excluded: &BTreeSet<&Bil
             .retain(|mass| !mass.bill.as_ref().is_some_and(is_excluded));
     }
     Some(rest)
-}
-
-/// Returns the bills whose consignment `new` repeats from `known`, in whatever words: with the same mass, and without
-/// another commodity code.
-pub(crate) fn repeated_bills(known: &Manifest, new: &Manifest) -> Vec<BillNo> {
-    if DocumentKind::of(known) != DocumentKind::of(new) || known.routing.is_outbound() != new.routing.is_outbound() {
-        return Vec::new();
-    }
-    let earlier = consignments(known);
-    let mut repeated = consignments(new);
-    repeated.retain(|bill, (mass_g, headings)| {
-        let mut same_bill = earlier.iter().filter(|(other, _)| other.is_compatible_with(bill));
-        same_bill.any(|(_, (known_g, known))| {
-            let are_other_goods = !known.is_empty() && !headings.is_empty() && known.is_disjoint(headings);
-            mass_g.is_some() && known_g == mass_g && !are_other_goods
-        })
-    });
-    repeated.into_keys().collect()
-}
-
-/// Returns the mass in grams and the HS headings of each of a document's consignments.
-fn consignments(document: &Manifest) -> BTreeMap<BillNo, (Option<u64>, BTreeSet<&str>)> {
-    let mut consignments = BTreeMap::new();
-    let items = document.goods.iter().zip(goods_bills(document));
-    for (item, bill) in items.filter_map(|(item, bill)| Some((item, bill?))) {
-        let (mass_g, headings) = consignments.entry(bill).or_insert((Some(0_u64), BTreeSet::new()));
-        *mass_g = mass_g.zip(item.gross_mass_g).map(|(sum, own)| sum.saturating_add(own));
-        headings.extend(item.commodity_code.as_str().get(..4));
-    }
-    if let [(mass_g, _)] = &mut Vec::from_iter(consignments.values_mut())[..] {
-        *mass_g = document.declared_mass_g();
-    }
-    consignments
-}
-
-/// Sets the mass of the consignments under `bills` to zero, because another document states it.
-pub(crate) fn discount_masses(document: &mut Manifest, bills: &[BillNo]) {
-    let item_bills = goods_bills(document);
-    for (item, bill) in document.goods.iter_mut().zip(item_bills) {
-        if bill.is_some_and(|bill| bills.contains(&bill)) {
-            (item.gross_mass_g, item.net_mass_g, document.gross_mass_g) = (Some(0), None, None);
-        }
-    }
 }
 
 /// Merges the consignments of both documents under the reference of `new`. The result is not truncated to any size
@@ -163,6 +123,82 @@ pub(crate) fn merge_as_one_load(declarations: &[PackedManifest]) -> PackedManife
         merged.gross_mass_g = Some(mass);
     }
     merged
+}
+
+/// Like [`merge_as_one_load`]. With `counts_once`, a consignment that several of the carrier's documents repeat adds its
+/// mass only once.
+pub(crate) fn merge_load(declarations: &[PackedManifest], counts_once: bool) -> PackedManifest {
+    let mut merged = merge_as_one_load(declarations);
+    if let Some(distinct) = counts_once.then(|| without_repeats(declarations)).flatten() {
+        let load = merge_as_one_load(&distinct);
+        merged.gross_mass_g = load.declared_mass_g();
+        let shared_masses = load.routing.details.shared_masses.clone();
+        merged.routing.details.shared_masses = shared_masses;
+    }
+    merged
+}
+
+/// Returns the documents without the consignments that an earlier one has too, or `None` if there are none.
+pub(crate) fn without_repeats(declarations: &[PackedManifest]) -> Option<Vec<PackedManifest>> {
+    if declarations.len() < 2 {
+        return None;
+    }
+    let (mut seen, mut distinct, mut has_repeat) = (Vec::<Consignment<'_>>::new(), Vec::new(), false);
+    for document in declarations {
+        let own = Consignment::all_of(document);
+        let repeated = own.iter().filter(|new| seen.iter().any(|known| new.repeats(known)));
+        let repeated = BTreeSet::from_iter(repeated.map(|consignment| &consignment.bill));
+        has_repeat |= !repeated.is_empty();
+        distinct.extend(match repeated.is_empty() {
+            true => Some(document.clone()),
+            false => without_consignments(document, &repeated).map(PackedManifest::from),
+        });
+        seen.extend(own);
+    }
+    has_repeat.then_some(distinct)
+}
+
+/// The goods under one bill in a carrier's document, apart from their wording.
+struct Consignment<'a> {
+    bill: BillNo,
+    /// The document's kind, and whether it is for the outbound leg.
+    origin: (DocumentKind, bool),
+    mass_g: Option<u64>,
+    headings: BTreeSet<&'a str>,
+}
+
+impl<'a> Consignment<'a> {
+    fn all_of(document: &'a PackedManifest) -> Vec<Self> {
+        let origin = (DocumentKind::of(document), document.routing.is_outbound());
+        if !matches!(origin.0, DocumentKind::CargoManifest | DocumentKind::List) || document.joined_bill().is_some() {
+            return Vec::new();
+        }
+        let (mut by_bill, items) = (BTreeMap::new(), document.goods.iter().zip(goods_bills(document)));
+        for (item, bill) in items.filter_map(|(item, bill)| Some((item, bill?))) {
+            let consignment = by_bill.entry(bill.clone()).or_insert(Self {
+                bill,
+                origin,
+                mass_g: Some(0),
+                headings: BTreeSet::new(),
+            });
+            let masses = consignment.mass_g.zip(item.gross_mass_g);
+            consignment.mass_g = masses.map(|(sum, own)| sum.saturating_add(own));
+            consignment.headings.extend(item.commodity_code.as_str().get(..4));
+        }
+        let mut all = Vec::from_iter(by_bill.into_values());
+        if let [only] = &mut all[..] {
+            only.mass_g = document.declared_mass_g().or_else(|| document.mass_bound_g());
+        }
+        all
+    }
+
+    fn repeats(&self, known: &Self) -> bool {
+        let are_coded = !self.headings.is_empty() && !known.headings.is_empty();
+        self.mass_g.is_some()
+            && (self.origin, self.mass_g) == (known.origin, known.mass_g)
+            && self.bill.is_compatible_with(&known.bill)
+            && !(are_coded && self.headings.is_disjoint(&known.headings))
+    }
 }
 
 /// Returns the mass in grams that the documents of one leg (inbound or outbound) declare. The declared master bills and

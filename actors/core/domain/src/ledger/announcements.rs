@@ -10,7 +10,7 @@ use super::{Decision, Ledger};
 use crate::base::detail::{Detail, Value};
 use crate::base::finding::{Finding, FindingCode, is_exercise};
 use crate::base::id::{InspectionNo, PassNo, SourceId, TerminalId};
-use crate::freight::consignments::{has_house_bill, merge_as_one_load};
+use crate::freight::consignments::{REPEATED_BILL_FIELD, has_house_bill, merge_as_one_load, without_repeats};
 use crate::freight::declarations::{
     are_different_consignments, change_of_goods, declares_goods, has_unchanged_content, lacks_cargo_info,
     merge_declarations, revise_declarations,
@@ -406,6 +406,10 @@ impl Ledger {
         if merge_as_one_load(declarations) != *merged {
             let detail = detail!("documents-same-load");
             findings.push(Finding::typed(FindingCode::SameLoad, "manifest", detail));
+        }
+        if self.counts_consignments_once() && without_repeats(declarations).is_some() {
+            let detail = detail!("documents-same-consignment");
+            findings.insert(0, Finding::typed(FindingCode::SameLoad, REPEATED_BILL_FIELD, detail));
         }
     }
 

@@ -192,6 +192,7 @@ impl Ledger {
             selection_depends_on_goods: self.policy().is_some_and(|(_, policy)| policy.selection.is_some()),
             baseline: self.declared_load_baseline(case.no),
             compares_headings: self.compares_headings(),
+            counts_consignments_once: self.counts_consignments_once(),
             reading: self.legacy_text_reading().unwrap_or_default(),
         }
     }

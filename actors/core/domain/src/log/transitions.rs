@@ -14,7 +14,7 @@ use crate::base::detail::{Detail, legacy};
 use crate::base::finding::{Finding, FindingCode};
 use crate::base::id::{CommandNo, Digest, EntryNo, Epoch, InspectionNo, PassNo, SourceId, Timestamp};
 use crate::freight::bill_cargo::mark_possible_goods;
-use crate::freight::consignments::merge_as_one_load;
+use crate::freight::consignments::{REPEATED_BILL_FIELD, merge_load};
 use crate::freight::declarations::{has_unchanged_content, merge_declarations, revise_declarations};
 use crate::freight::manifest::Announcement;
 use crate::freight::manifest::FINDINGS_MAX;
@@ -494,13 +494,11 @@ impl Inspection {
     /// Adds, replaces or removes a declaration.
     fn update_declarations(&mut self, declaration: Option<PackedManifest>, replaces: Option<u32>) {
         let declarations = revise_declarations(self.individual_declarations(), declaration, replaces);
-        self.manifest = match self
-            .findings
-            .iter()
-            .any(|finding| finding.code == FindingCode::SameLoad)
-        {
-            true => merge_as_one_load(&declarations),
-            false => merge_declarations(&declarations),
+        let same_loads = self.findings.iter().filter(|item| item.code == FindingCode::SameLoad);
+        // The findings say how the ledger merged them, whatever the cluster version is now.
+        self.manifest = match same_loads.map(|item| item.field == REPEATED_BILL_FIELD).max() {
+            Some(counts_once) => merge_load(&declarations, counts_once),
+            None => merge_declarations(&declarations),
         };
         mark_possible_goods(&mut self.manifest, &declarations);
         self.declarations = match declarations.len() {

@@ -235,12 +235,13 @@ impl Aligner<'_> {
             explaining.map_or_else(Vec::new, |matching| matching.pairs_within(0).collect())
         };
         let (mut suspected, proven) = (queued(window_ms.max(QUEUE_STEP_MS)), queued(0));
-        suspected.retain(|&(truck, item)| {
+        suspected.retain(|pair| self.is_adverse(&candidates.measurements[pair.1]));
+        // A single stray ticket also fits a queue whose end is still open, so unequal records need both ends.
+        suspected.extend(proven.iter().filter(|&&(truck, item)| {
             let choices = best.records_of(truck, 0).chain([item]);
-            let choices = Vec::from_iter(choices.map(|choice| &candidates.measurements[choice]));
-            let is_harmful = self.is_adverse(&candidates.measurements[item]) || !self.are_interchangeable(&choices);
-            is_harmful && best.records_of(truck, 0).all(|known| known != item)
-        });
+            !self.are_interchangeable(&Vec::from_iter(choices.map(|choice| &candidates.measurements[choice])))
+        }));
+        suspected.retain(|&(truck, item)| best.records_of(truck, 0).all(|known| known != item));
         let queue_ms = if suspected.is_empty() { 0 } else { QUEUE_STEP_MS };
         self.wait_ms = self
             .wait_ms

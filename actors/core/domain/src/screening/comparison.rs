@@ -21,7 +21,7 @@ pub(crate) use self::coverage::Coverage;
 use self::goods::Strictness;
 pub(crate) use self::reading::TextReading;
 use crate::base::detail::{Detail, ToValue, Value};
-use crate::freight::consignments::merge_as_one_load;
+use crate::freight::consignments::merge_load;
 use crate::freight::declarations::{TARE_ALLOWANCE_G, declares_goods, lacks_cargo_info, revise_declarations};
 use crate::freight::document::{DocumentKind, MANIFEST_FORMAT_PREFIX};
 use crate::freight::house_bills::split_added;
@@ -101,10 +101,16 @@ pub(crate) struct VisitDocuments<'a> {
     pub(crate) baseline: Option<&'a Baseline>,
     /// `false` before cluster version 7: older versions compare headings only in the sensitive HS chapters.
     pub(crate) compares_headings: bool,
+    /// `false` before cluster version 8: older versions add up the masses of a repeated consignment.
+    pub(crate) counts_consignments_once: bool,
     pub(crate) reading: TextReading,
 }
 
 impl VisitDocuments<'_> {
+    fn merge(&self, declarations: &[PackedManifest]) -> PackedManifest {
+        merge_load(declarations, self.counts_consignments_once)
+    }
+
     /// Returns the differences caused by adding `new`, replacing the declaration at `index` with `new`, or removing the
     /// declaration at `index`.
     pub(crate) fn compare_revision(&self, new: Option<&PackedManifest>, index: Option<u32>) -> Vec<Discrepancy> {
@@ -116,7 +122,7 @@ impl VisitDocuments<'_> {
         let mut discrepancies = self.new_conflicts(&revised, replaced_plan);
         let has_goods = |documents: &[PackedManifest]| documents.iter().any(|document| declares_goods(document));
         if self.is_selection_final {
-            let (new_load, old_load) = (merge_as_one_load(&revised), merge_as_one_load(self.declarations));
+            let (new_load, old_load) = (self.merge(&revised), self.merge(self.declarations));
             let strictness = if old.is_some_and(|old| declares_goods(old)) {
                 Strictness::Strict
             } else {
@@ -168,8 +174,7 @@ impl VisitDocuments<'_> {
                 )),
                 // Declaring other goods and then cancelling the first document counts as a replacement.
                 None if has_goods(&revised) && !has_goods(&self.declarations[..index.unwrap_or(0) as usize]) => {
-                    let changed =
-                        goods::worst_difference(&merge_as_one_load(&revised), old, Strictness::Loose, self.reading);
+                    let changed = goods::worst_difference(&self.merge(&revised), old, Strictness::Loose, self.reading);
                     discrepancies.extend(changed.map(|(kind, description)| {
                         Discrepancy::declared(kind, detail!("cancellation-leaves", goods = description))
                     }));
@@ -201,7 +206,7 @@ impl VisitDocuments<'_> {
             false => {
                 let known = earlier_version
                     .cloned()
-                    .unwrap_or_else(|| merge_as_one_load(self.declarations));
+                    .unwrap_or_else(|| self.merge(self.declarations));
                 let released = earlier_version
                     .map_or_else(|| self.released_load(), |document| self.first_version(document).clone());
                 let strictness = match (self.selection_depends_on_goods, earlier_version) {
@@ -291,7 +296,7 @@ impl VisitDocuments<'_> {
             });
         }
         if !plans.is_empty() && (self.is_selection_final || !manifests.is_empty()) {
-            let load = merge_as_one_load(declarations);
+            let load = self.merge(declarations);
             let masses = || {
                 plans
                     .iter()
@@ -318,7 +323,7 @@ impl VisitDocuments<'_> {
             |document: &&PackedManifest| DocumentKind::of(document) == DocumentKind::List && document.goods.is_empty();
         if manifests.iter().any(is_weight_list) {
             let mass_of = |from_weight_lists: bool| {
-                merge_as_one_load(&Vec::from_iter(
+                self.merge(&Vec::from_iter(
                     manifests
                         .iter()
                         .filter(|document| is_weight_list(document) == from_weight_lists)

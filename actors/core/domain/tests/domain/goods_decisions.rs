@@ -366,6 +366,28 @@ fn cuscar_of_bills(number: usize, bills: &[&str], code: &str, text: &str) -> Man
 }
 
 #[test]
+fn either_copy_of_a_consignment_can_be_cancelled() {
+    for (cancelled, tonnes) in [("M1", 12), ("M2", 24)] {
+        let mut port = Port::without_budget(Version::NEWEST);
+        let documents = [
+            cuscar_of_bills(1, &["B1", "B2"], "090111", "COFFEE"),
+            cuscar_of_bills(2, &["B1"], "090111", "COFFEE JUTE"),
+        ];
+        for document in documents {
+            submit(&mut port, document);
+        }
+        let (equipment, reference) = (CONTAINER.parse().unwrap(), cancelled.into());
+        let cancel = DocumentCommand::Cancel { equipment, reference };
+        port.external("tos", ExternalBody::Document(cancel)).unwrap();
+        assert_eq!(
+            port.case(CONTAINER).manifest.declared_mass_g(),
+            Some(tonnes * 1_000_000)
+        );
+        port.assert_consistent();
+    }
+}
+
+#[test]
 fn other_goods_under_the_same_bill_add_their_mass() {
     let mut port = Port::without_budget(Version::NEWEST);
     submit(&mut port, cuscar_of_bills(1, &["B1"], "090111", "COFFEE"));

@@ -45,6 +45,7 @@ delivery-gateways-limit = { $max } terminals have a gateway; retire one first
 delivery-overdue = { $terminal } has not been told of holds and revoked releases ({ $count }, beginning with { $containers }); call the terminal, and check its EDI gateway
 departure-not-released = { $container } ({ $inspection }) is { $stage } and must not leave; { $advice }
 departure-record-exit = if it has left, record its exit
+documents-same-consignment = a bill that several documents state with the same mass
 documents-same-load = house bills and their master bill, or the legs of a transhipment
 emergency-ruling-pending = another officer has ruled on { $inspection } and awaits a colleague; decide without the emergency option
 empty-too-heavy = it is declared empty, and weighs { $mass_kg } kg

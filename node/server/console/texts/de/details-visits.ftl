@@ -46,6 +46,7 @@ detail-delivery-gateways-limit = { $max } Terminals haben ein Gateway; legen Sie
 detail-delivery-overdue = { $terminal } wurde nicht über Sperren und widerrufene Freigaben informiert ({ $count }, beginnend mit { $containers }); rufen Sie das Terminal an, und prüfen Sie sein EDI-Gateway
 detail-departure-not-released = { $container } ({ $inspection }) ist { $stage } und darf nicht abfahren; { $advice }
 detail-departure-record-exit = falls er abgefahren ist, erfassen Sie seine Ausfahrt
+detail-documents-same-consignment = ein Konnossement, das mehrere Dokumente mit derselben Masse nennen
 detail-documents-same-load = Hauskonnossemente und ihr Master-B/L oder die Teilstrecken einer Umladung
 detail-emergency-ruling-pending = eine andere Person hat über { $inspection } entschieden und wartet auf die zweite Entscheidung; entscheiden Sie ohne die Notfallregel
 detail-empty-too-heavy = er ist als leer angemeldet und wiegt { $mass_kg } kg

@@ -46,6 +46,7 @@ detail-delivery-gateways-limit = { $max } terminales tienen pasarela; retire una
 detail-delivery-overdue = no se han comunicado a { $terminal } bloqueos, retenciones o levantes revocados ({ $count }, empezando por { $containers }); llame a la terminal y compruebe su pasarela EDI
 detail-departure-not-released = { $container } ({ $inspection }) está { $stage } y no debe salir; { $advice }
 detail-departure-record-exit = si ha salido, registre su salida
+detail-documents-same-consignment = un conocimiento de embarque que varios documentos indican con la misma masa
 detail-documents-same-load = conocimientos hijos y su conocimiento madre, o los tramos de un transbordo
 detail-emergency-ruling-pending = otro funcionario ya decidió sobre { $inspection } y espera a un colega; decida sin la opción de emergencia
 detail-empty-too-heavy = está declarado vacío y pesa { $mass_kg } kg

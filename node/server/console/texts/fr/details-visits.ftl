@@ -47,6 +47,7 @@ detail-delivery-gateways-limit = { $max } terminaux ont une passerelle ; retire
 detail-delivery-overdue = { $terminal } n’a pas été informé de blocages, de retenues et de mainlevées révoquées ({ $count }, à commencer par { $containers }) ; appelez le terminal, et vérifiez sa passerelle EDI
 detail-departure-not-released = { $container } ({ $inspection }) est { $stage } et ne doit pas sortir ; { $advice }
 detail-departure-record-exit = s’il est sorti, enregistrez sa sortie
+detail-documents-same-consignment = un connaissement que plusieurs documents indiquent avec la même masse
 detail-documents-same-load = des connaissements fils et leur connaissement principal, ou les tronçons d’un transbordement
 detail-emergency-ruling-pending = un autre agent a pris une décision sur { $inspection } et attend un collègue ; décidez sans la dérogation d’urgence
 detail-empty-too-heavy = il est déclaré vide, et pèse { $mass_kg } kg

@@ -16,8 +16,8 @@ const COMMON_QUALIFIERS: &str = "empty imitation machine machinery toy";
 /// The only qualifiers that also count before tobacco, arms and spirits.
 const OTHER_PRODUCTS: &str =
     "airsoft allume electronic empty glue grease imitation papel papier replica spray toy water";
-/// After these words, a term in the singular is a colour.
-const COLOURED: &str = "color colour leather";
+/// After these words, a term in the singular only describes them, as in `colour tobacco`.
+const DESCRIBED_WORDS: &str = "color colour leather lighter microphone nozzle socket";
 
 /// Dangerous or controlled goods that the reader knows by name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -131,7 +131,7 @@ static NAMES: [Names; 10] = [
         goods: ListedGoods::Spirits,
         terms: "whisky, whiskey, vodka, rum, brandy, tequila, liqueur, spirituosen, spiritueux, aguardiente",
         qualifiers: "barrel bottle cake cask chocolate color colour decanter flavor flavour glass glasse raisin sauce \
-            stone tumbler",
+            stone tumbler wine",
     },
 ];
 
@@ -202,7 +202,7 @@ fn named_by(words: &[&str], leading: LeadingQualifiers) -> Vec<(ListedGoods, boo
             let (is_plural, qualifiers) = (term.ends_with('s'), [COMMON_QUALIFIERS, listed.qualifiers]);
             let leading_qualifiers = match leading {
                 LeadingQualifiers::OtherProducts if listed.goods.is_controlled() => {
-                    [OTHER_PRODUCTS, if is_plural { "" } else { COLOURED }]
+                    [OTHER_PRODUCTS, if is_plural { "" } else { DESCRIBED_WORDS }]
                 }
                 _ => qualifiers,
             };

@@ -11,9 +11,7 @@ use crate::base::finding::{Finding, FindingCode, is_exercise};
 use crate::base::id::SourceId;
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::freight::amendment::Amendment;
-use crate::freight::consignments::{
-    consignment_bills, discount_masses, merge_consignments, repeated_bills, without_consignments,
-};
+use crate::freight::consignments::{consignment_bills, merge_consignments, without_consignments};
 use crate::freight::declarations::{corrects_plan, lacks_cargo_info};
 use crate::freight::document::DocumentKind;
 use crate::freight::equipment::EquipmentId;
@@ -188,7 +186,6 @@ impl Ledger {
             {
                 None
             }
-            Some(ManifestSlot::At(None)) if self.counts_consignments_once() => Some(absorb_repeats(stored, &mut new)),
             Some(ManifestSlot::At(index)) => Some(index),
             None if DocumentKind::of(&new) == DocumentKind::Declaration
                 && self.is_additional_declaration(open, &new, references_match) =>
@@ -347,22 +344,6 @@ pub(super) fn apply_revision(old: &PackedManifest, new: PackedManifest, revision
         Some(rest) => merge_consignments(&rest, &new),
         None => new,
     }
-}
-
-/// Turns a carrier's document into a change of the first stored one whose consignments it repeats, and returns that
-/// one's index. A consignment that it repeats from another adds no mass.
-fn absorb_repeats(stored: &[PackedManifest], new: &mut PackedManifest) -> Option<usize> {
-    if DocumentKind::of(new) == DocumentKind::Declaration {
-        return None;
-    }
-    let mut repeats = Vec::from_iter(stored.iter().map(|known| repeated_bills(known, new)));
-    let index = repeats.iter().position(|bills| !bills.is_empty())?;
-    let replaced = repeats.remove(index);
-    let mut stated_elsewhere = repeats.concat();
-    stated_elsewhere.retain(|bill| !replaced.contains(bill));
-    discount_masses(new, &stated_elsewhere);
-    *new = apply_revision(&stored[index], new.clone(), Revision::Change);
-    Some(index)
 }
 
 /// Returns whether `new` is a plan that would only lose information by replacing `earlier`.

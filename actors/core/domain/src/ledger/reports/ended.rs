@@ -160,6 +160,7 @@ impl Ledger {
             selection_depends_on_goods: true,
             baseline: visit.baseline.as_ref(),
             compares_headings: self.compares_headings(),
+            counts_consignments_once: self.counts_consignments_once(),
             reading: self.legacy_text_reading().unwrap_or_default(),
             ..VisitDocuments::default()
         };

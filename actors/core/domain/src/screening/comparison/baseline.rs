@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 
 use super::{Discrepancy, MASS_TOLERANCE_G, VisitDocuments, is_plan, mass_difference};
 use crate::base::codec::canonical;
-use crate::freight::consignments::merge_as_one_load;
 use crate::freight::declarations::{declares_goods, revise_declarations};
 use crate::freight::house_bills::split_added;
 use crate::freight::manifest::packed::PackedManifest;
@@ -132,7 +131,7 @@ impl VisitDocuments<'_> {
     }
 
     pub(super) fn released_load(&self) -> PackedManifest {
-        let mut load = merge_as_one_load(self.originals());
+        let mut load = self.merge(self.originals());
         if let mass @ Some(_) = self.baseline.and_then(|baseline| baseline.locked_mass_g) {
             load.gross_mass_g = mass;
         }
@@ -166,7 +165,7 @@ impl VisitDocuments<'_> {
         let reported_g = reported_g
             .last()
             .filter(|mass| mass.abs_diff(released_g) > TARE_ERROR_G);
-        let declared_g = merge_as_one_load(self.declarations).declared_mass_g();
+        let declared_g = self.merge(self.declarations).declared_mass_g();
         let is_new = |mass: &u64| {
             let mut known = baseline.accepted_masses_g.iter().chain([&released_g]);
             *mass > 0 && known.all(|known| mass_difference(*mass, *known).is_some())

@@ -107,7 +107,7 @@ impl<'a> Reader<'a> {
         &mut self,
         state: &SheetState<'_>,
         row: &TableRow<'_>,
-        entry: usize,
+        (entry, container_text): (usize, &str),
         mut fields: RowFields<'a>,
         source: FieldSource,
     ) -> Result<(), ListError> {
@@ -121,7 +121,7 @@ impl<'a> Reader<'a> {
         }
         let notation = self.notation;
         let Some(draft) = self.add_fields(entry, &fields.labelled, FieldSource::Title)? else {
-            return self.report_rejected_row(row.container_text(), fields);
+            return self.report_rejected_row(container_text, fields);
         };
         if source == FieldSource::Row && !state.entries.contains(&entry) && row.lacks_party(&fields.cells) {
             draft.add_finding(

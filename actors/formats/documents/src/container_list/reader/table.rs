@@ -84,7 +84,7 @@ impl<'a> Reader<'a> {
             }
         }
         self.join_group(&mut state.stray_references, entry)?;
-        self.add_row_to_entry(state, &row, entry, fields, source)?;
+        self.add_row_to_entry(state, &row, (entry, container_text), fields, source)?;
         if state.entries_with_title.insert(entry) {
             self.add_fields(entry, &state.title_fields, FieldSource::Title)?;
         }

@@ -376,6 +376,7 @@ fn a_cut_off_number_is_reported_and_the_others_of_its_cell_are_read() {
         let error = rows.remove(position).container.unwrap_err().to_string();
         assert!(error.contains("CSQU305") && !error.contains(A), "{error}");
         let read = rows.into_iter().map(|row| row.container.unwrap());
+        let read = read.filter(|item| !has_unread_text(item));
         let read = Vec::from_iter(read.map(|item| format!("{} {:?}", item.equipment, parties(&item))));
         assert_eq!(
             read,
