@@ -38,6 +38,27 @@ async fn submit_document(week: &WeekFixture, content: impl AsRef<[u8]>) -> Optio
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: screening"]
+async fn a_hold_stops_its_container_without_the_check_digit_or_with_one_wrong_character() {
+    let week = Box::pin(WeekFixture::start()).await;
+    let [shortened, mistyped, other] = ["MSKU1234565", "CSQU3054383", "CBHU6192031"];
+    let rows = [shortened, mistyped, other].map(|number| format!("{number},tiles,Example Tiles\n"));
+    let list = format!("Container,Goods,Consignee\n{}", rows.concat());
+    assert_eq!(submit_document(&week, list).await, Some(0));
+    week.wait_for_status(&T1, &[shortened, mistyped, other], RELEASED).await;
+
+    for (user, target, held, condition) in [
+        (OFFICER, "MSKU123456", shortened, "hold"),
+        (POLICE[0], "CSQU3054783 --agency police", mistyped, "agency_hold"),
+    ] {
+        let receipt = week.run_ok(user, &format!("hold place {target} --reason tip")).await;
+        assert_eq!(receipt["similar_equipment_ids"], serde_json::json!([held]));
+        week.wait_until_blocked(held, condition).await;
+    }
+    assert_eq!(week.case(other).await["stage"], "released");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: screening"]
 async fn holds_and_watch_lists_match_any_cell_before_or_after_announcement() {
     let week = Box::pin(WeekFixture::start()).await;
     let cells = [

@@ -367,16 +367,17 @@ fn cuscar_of_bills(number: usize, bills: &[&str], code: &str, text: &str) -> Man
 
 #[test]
 fn either_copy_of_a_consignment_can_be_cancelled() {
-    for (cancelled, tonnes) in [("M1", 12), ("M2", 24)] {
+    for (cancelled, tonnes) in [(0, 12), (1, 24)] {
         let mut port = Port::without_budget(Version::NEWEST);
         let documents = [
             cuscar_of_bills(1, &["B1", "B2"], "090111", "COFFEE"),
             cuscar_of_bills(2, &["B1"], "090111", "COFFEE JUTE"),
         ];
+        let reference = documents[cancelled].document.clone().unwrap().reference.unwrap();
         for document in documents {
             submit(&mut port, document);
         }
-        let (equipment, reference) = (CONTAINER.parse().unwrap(), cancelled.into());
+        let equipment = CONTAINER.parse().unwrap();
         let cancel = DocumentCommand::Cancel { equipment, reference };
         port.external("tos", ExternalBody::Document(cancel)).unwrap();
         assert_eq!(
