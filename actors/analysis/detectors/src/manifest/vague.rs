@@ -163,11 +163,11 @@ impl VagueGoods {
 /// so such a code must lower no risk.
 pub(super) fn has_code_field(item: &GoodsItem) -> bool {
     let code = item.commodity_code.as_str();
-    let is_copied = || {
-        let text = GoodsText::read(&item.description);
-        text.commodity_codes().iter().any(|written| written == code)
-    };
-    !code.is_empty() && !(item.description.contains(|c: char| c.is_numeric()) && is_copied())
+    if code.is_empty() || !item.description.contains(char::is_numeric) {
+        return !code.is_empty();
+    }
+    let text = GoodsText::read(&item.description);
+    text.commodity_codes().iter().all(|written| written != code)
 }
 
 /// Returns the words of a description that name its goods, in the singular.
