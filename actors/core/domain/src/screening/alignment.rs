@@ -236,10 +236,12 @@ impl Aligner<'_> {
         };
         let (mut suspected, proven) = (queued(window_ms.max(QUEUE_STEP_MS)), queued(0));
         suspected.retain(|pair| self.is_adverse(&candidates.measurements[pair.1]));
-        // A single stray ticket also fits a queue whose end is still open, so unequal records need both ends.
+        // A single stray ticket also fits a queue whose end is still open, so unequal weighings need both ends.
         suspected.extend(proven.iter().filter(|&&(truck, item)| {
             let choices = best.records_of(truck, 0).chain([item]);
-            !self.are_interchangeable(&Vec::from_iter(choices.map(|choice| &candidates.measurements[choice])))
+            let choices = Vec::from_iter(choices.map(|choice| &candidates.measurements[choice]));
+            let content = self.record(candidates.measurements[item].records[0]).content;
+            content.payload_kg.is_some() && !self.are_interchangeable(&choices)
         }));
         suspected.retain(|&(truck, item)| best.records_of(truck, 0).all(|known| known != item));
         let queue_ms = if suspected.is_empty() { 0 } else { QUEUE_STEP_MS };

@@ -110,8 +110,9 @@ pub(super) fn true_spans(input: &LaneInput) -> Vec<Interval> {
                 let (span, record) = (&mut spans[index], &input.records[index]);
                 // A device delivers in order, so this record is late or has a wrong time.
                 let is_misplaced = span.until.plus_millis(SLOW_CLOCK_MAX_MS) < latest && record.reads.is_empty();
-                // A clock that is set back can swap two records that fit each other's trucks.
-                let set_back_ms = Some(previous.millis_since(span.until)).filter(|ms| *ms <= swap_ms);
+                // A clock that is set back can swap two weighings that fit each other's trucks.
+                let is_weighing = record.content.payload_kg.is_some();
+                let set_back_ms = Some(previous.millis_since(span.until)).filter(|ms| is_weighing && *ms <= swap_ms);
                 let slow_ms = error_ms.saturating_sub(TRANSIT_MS).max(set_back_ms.unwrap_or(0));
                 span.until = match is_misplaced {
                     true => record.received_at,
