@@ -4,7 +4,7 @@ mod budget;
 mod recipe;
 mod views;
 
-use portcullis_detectors::radiography::SizeType;
+use portcullis_detectors::radiography::{SizeType, describe_other_length};
 use portcullis_detectors::{DeclaredContainer, Trajectory, n42};
 use portcullis_domain::detail;
 use portcullis_domain::detail::{Detail, Value, legacy};
@@ -371,6 +371,16 @@ impl Originals {
             .then_some(combined_result)
     }
 
+    /// Compares the container's length with the declared one. The interpreter can do that only if the pixel size is
+    /// configured: otherwise the image is scaled to the declared length.
+    fn other_length_finding(&self, image: &Image, size_type: &str) -> Option<Finding> {
+        let declared_mm = SizeType(size_type)
+            .length_mm()
+            .filter(|_| self.setup.column_um.is_none() && !SizeType(size_type).may_be_low())?;
+        let detail = describe_other_length(image.scan.evident_length_mm(&image.outlines)?, declared_mm)?;
+        Some(Finding::typed(FindingCode::OutlineUnknown, "size_type", detail))
+    }
+
     fn measure_image(&self, image: &Image, subject: &ScanSubject<'_>) -> Option<(SensorResult, ImageRecipe)> {
         let size_type = subject.declared.manifest.size_type.as_str();
         let interpret =
@@ -389,7 +399,13 @@ impl Originals {
         let all_strips = recipe.strips(&image.scan, image.low_energy.as_ref()).ok()?;
         if is_alone {
             let readings = recipe.readings(all_strips);
-            let evidence = interpret(&readings, subject.declared)?;
+            let mut evidence = interpret(&readings, subject.declared)?;
+            if let Some(finding) = self
+                .other_length_finding(image, size_type)
+                .filter(|_| subject.containers == 1)
+            {
+                evidence = with_finding(evidence, finding);
+            }
             return Some((SensorResult { evidence, readings }, recipe));
         }
         let Some(parts) = trailer::container_columns(&all_strips).filter(|_| subject.containers == 2) else {
@@ -462,8 +478,11 @@ fn read_energies(
     Ok((high, Some(low)))
 }
 
-fn with_shared_image_finding(mut evidence: Evidence, detail: Detail) -> Evidence {
-    let finding = Finding::typed(FindingCode::SharedImage, "image", detail);
+fn with_shared_image_finding(evidence: Evidence, detail: Detail) -> Evidence {
+    with_finding(evidence, Finding::typed(FindingCode::SharedImage, "image", detail))
+}
+
+fn with_finding(mut evidence: Evidence, finding: Finding) -> Evidence {
     if evidence.findings.len() < EVIDENCE_FINDINGS_MAX {
         let sample = SampleNo(0);
         evidence.findings.insert(0, SampleFinding { sample, finding });

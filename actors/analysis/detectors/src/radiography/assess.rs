@@ -13,8 +13,9 @@ mod marks;
 mod site_model;
 mod unmodelled;
 
-use analysis::ImageAnalysis;
+use analysis::{ImageAnalysis, declared_kg};
 use assessment::ImageAssessment;
+use empty::Contents;
 use machinery::Machinery;
 use marks::Marks;
 use portcullis_domain::detail;
@@ -33,6 +34,7 @@ use super::report::VendorAssessment;
 use super::signature::LoadSignature;
 use super::site::candidates::{self, Candidate};
 use super::site::structure::{Structure, StructureLocation, StructurePicture};
+use super::size_type::SizeType;
 use super::{
     Bounds, ImageFeatures, ImageScoring, MAX_CLEAR_DARK_FRACTION, MAX_USABLE_DARK_FRACTION, MIN_CLEAR_COVERAGE,
     MIN_USABLE_COVERAGE, RadiographyInterpreter, View, rules,
@@ -224,14 +226,8 @@ impl RadiographyInterpreter {
             }
             _ => GreyDepth::detect(grid, load),
         };
-        let Some(analysis) = ImageAnalysis::new(
-            grid,
-            load,
-            self.view,
-            grey_depth,
-            manifest,
-            &DeclaredGoods::from_manifest(manifest),
-        ) else {
+        let declared = DeclaredGoods::from_manifest(manifest);
+        let Some(analysis) = ImageAnalysis::new(grid, load, self.view, grey_depth, manifest, &declared) else {
             return ImageAssessment::INCONCLUSIVE;
         };
         let mut weights =
@@ -241,16 +237,49 @@ impl RadiographyInterpreter {
             ImageScoring::Learned(model) => self.apply_model(model, &analysis, &mut weights, &mut marks, &mut findings),
             ImageScoring::Rules | ImageScoring::Unreadable => mark_by_rules(&analysis, &mut marks),
         }
+        self.search_as_exported(&analysis, &declared, &mut weights, &mut marks, &mut findings);
         unmodelled::search_blobs(&analysis, &mut weights, &mut marks, &mut findings);
         unmodelled::search_duct(&analysis, &mut weights, &mut marks, &mut findings);
         let marks = marks.into_descriptions(side);
-        findings.extend(whole_load_finding(&analysis, marks.is_empty()));
+        findings.extend(missing_load_finding(&analysis).or_else(|| whole_load_finding(&analysis, marks.is_empty())));
         ImageAssessment {
             weights,
             ability: self.ability(grid, load),
             findings,
             marks,
         }
+    }
+
+    /// Runs the search for 8-bit images on an image with more bits, and adds the objects that it finds. Only that search
+    /// copes with the clutter of real loads.
+    fn search_as_exported(
+        &self,
+        fine: &ImageAnalysis<'_>,
+        declared: &DeclaredGoods,
+        weights: &mut ImageWeights,
+        marks: &mut Marks<'_>,
+        findings: &mut Vec<Finding>,
+    ) -> Option<()> {
+        let ImageScoring::Learned(model) = &self.scoring else {
+            return None;
+        };
+        let (grid, load) = (fine.grid, fine.load);
+        let applies = fine.scene.grey_depth == GreyDepth::Fine && self.is_searchable(grid, load);
+        let export_model = model.export_model().filter(|_| applies)?;
+        let coarse = ImageAnalysis::new(grid, load, self.view, GreyDepth::Coarse, fine.manifest, declared)?;
+        let abstains = export_model
+            .abstention_reason(View::Side, &ImageFeatures::extract(&coarse))
+            .is_some();
+        let site = export_model.site_parts().filter(|_| !abstains)?;
+        let (mut found, mut found_marks) = (ImageWeights::default(), Marks::new(&coarse));
+        let unfamiliar = site_model::find_objects(site, &coarse, false, &mut found, &mut found_marks);
+        let finding = site_model::corroborate_with_rules(&coarse, &mut found, &found_marks).or(unfamiliar)?;
+        for (weight, found) in weights.iter_mut().zip(found).filter(|(_, found)| *found > Some(0)) {
+            *weight = found.max(*weight);
+        }
+        marks.append(found_marks);
+        findings.push(finding);
+        Some(())
     }
 
     fn apply_model(
@@ -395,6 +424,21 @@ fn apply_whole_image_model(
             _ => {}
         }
     }
+}
+
+/// Returns a finding if the container looks empty, although its declared goods could not be overlooked.
+fn missing_load_finding(analysis: &ImageAnalysis<'_>) -> Option<Finding> {
+    let (scene, load) = (&analysis.scene, analysis.load);
+    let is_whole = load.mass_comparable && !load.truncated && !load.lacks_rows && load.coverage >= MIN_CLEAR_COVERAGE;
+    let is_box = !SizeType(&analysis.manifest.size_type).may_be_low();
+    let declared_kg = declared_kg(analysis.manifest).filter(|_| is_whole && is_box && scene.view == View::Side)?;
+    Contents::lacks_load(scene, load, declared_kg).then(|| {
+        let detail = detail!(
+            "image-empty-but-declared-full",
+            declared_kg = Value::fixed(declared_kg, 0)
+        );
+        Finding::typed(FindingCode::MassUnderDeclared, "image", detail)
+    })
 }
 
 /// Returns the finding, if any, about the total mass or about a container declared empty.

@@ -73,6 +73,7 @@ use grid::Grid;
 use load::Load;
 pub use model::{ConcealmentMethod, GoodsBaseline, ImageModel, ImageModelParts, TraitStats, ViewParameters};
 pub use outline::{Bounds, Corners, Outline};
+pub use quality::describe_other_length;
 use raster::PushOutcome;
 pub use raster::{HEIGHT_MAX_UM, LENGTH_MAX_UM, PITCH_UM};
 pub use signature::{LoadSignature, SIGNATURE_COMPONENTS};
@@ -83,7 +84,7 @@ pub use site::{Classifier, LinearMap, SiteModelParts};
 pub use size_type::SizeType;
 
 /// Name and version of this interpreter.
-pub const VERSION: &str = "radiography-areal/6";
+pub const VERSION: &str = "radiography-areal/7";
 /// Name and version when a trained model is used. The model's digest is appended.
 const MODEL_VERSION: &str = "radiography-learned/5";
 

@@ -14,6 +14,7 @@ use super::{
 
 /// The view is degraded if a larger fraction of the container's rows is interpolated.
 const MAX_INTERPOLATED_FRACTION: f64 = 0.05;
+const FOOT_MM: f64 = 304.8;
 
 impl RadiographyInterpreter {
     /// Returns whether the pass has ended and covers the whole load, as required by models that score the image as a
@@ -72,12 +73,15 @@ impl RadiographyInterpreter {
             let detail = detail!("image-container-cut-off");
             report(FindingCode::ColumnsMissing, "image", detail);
         } else if let LengthCheck::Mismatch { imaged_mm, declared_mm } = load.length {
-            let (imaged_m, declared_m) = (imaged_mm / 1_000.0, declared_mm / 1_000.0);
-            let detail = detail!(
-                "image-length-differs",
-                imaged_m = Value::fixed(imaged_m, 1),
-                declared_m = Value::fixed(declared_m, 1)
-            );
+            let is_single = grid.vehicle().is_some_and(|vehicle| vehicle.bodies.len() == 1);
+            let other_length = describe_other_length(imaged_mm, declared_mm).filter(|_| is_single);
+            let detail = other_length.unwrap_or_else(|| {
+                detail!(
+                    "image-length-differs",
+                    imaged_m = Value::fixed(imaged_mm / 1_000.0, 1),
+                    declared_m = Value::fixed(declared_mm / 1_000.0, 1)
+                )
+            });
             report(FindingCode::OutlineUnknown, "size_type", detail);
         } else if grid.raster().has_column_gap()
             || load.truncated
@@ -127,6 +131,19 @@ impl RadiographyInterpreter {
             report(FindingCode::NotPenetrated, "image", detail);
         }
     }
+}
+
+/// Describes a 20-foot container that is declared as a long one, or the reverse. Returns `None` for any other difference,
+/// which a wrong pixel size explains better.
+pub fn describe_other_length(imaged_mm: f64, declared_mm: f64) -> Option<Detail> {
+    let nominal = |mm: f64| {
+        [20_u32, 40, 45]
+            .into_iter()
+            .find(|feet| (mm / FOOT_MM / f64::from(*feet) - 1.0).abs() < 0.1)
+    };
+    let (imaged_ft, declared_ft) = (nominal(imaged_mm)?, (declared_mm / FOOT_MM).round() as u32);
+    let differs = matches!((imaged_ft, declared_ft), (20, 40..) | (40.., 20));
+    differs.then(|| detail!("image-other-length", imaged_ft, declared_ft))
 }
 
 /// Returns whether a container end is missing and no more columns are planned. The missing length cannot be estimated

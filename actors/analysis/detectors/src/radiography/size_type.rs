@@ -46,7 +46,7 @@ impl SizeType<'_> {
     }
 
     /// Returns whether this is a half-height container or a platform.
-    pub(super) fn may_be_low(self) -> bool {
+    pub fn may_be_low(self) -> bool {
         matches!(self.0.chars().nth(1), Some('8' | '9')) || self.type_letter() == Some('P')
     }
 

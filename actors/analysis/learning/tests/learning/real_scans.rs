@@ -286,6 +286,39 @@ fn detects_objects_in_penetrable_loads_with_few_false_positives() {
     assert!(held <= 0.1 && found >= 0.45);
 }
 
+/// Fills the bits below an 8-bit image's grey levels with noise, as a 16-bit export of the same scan has them.
+fn deepened(strips: &[ImageStrip]) -> Vec<ImageStrip> {
+    let (mut strips, mut rng) = (strips.to_vec(), ChaCha8Rng::seed_from_u64(2));
+    let grey_step = u32::from(TRANSMISSION_FULL) / 255;
+    for pixel in strips.iter_mut().flat_map(|strip| &mut strip.energies[0].pixels) {
+        let noisy = (u32::from(*pixel) + rng.next_u32() % grey_step).saturating_sub(grey_step / 2);
+        *pixel = noisy.min(TRANSMISSION_FULL.into()) as u16;
+    }
+    strips
+}
+
+#[test]
+#[ignore = "slow: statistics"]
+fn more_bits_cost_no_finds() {
+    let Some(loads) = load_held_out(&["laden"]) else { return };
+    let model = shipped_model();
+    let [coarse, fine] = [(8, <[_]>::to_vec as fn(&_) -> _), (16, deepened)].map(|(bits, export)| {
+        let interpret = |strips: &[ImageStrip], real: &RealScan| interpret(&export(strips), &real.manifest, &model);
+        let held = loads.iter().map(|real| is_held(&interpret(&real.strips, real)));
+        report_rate(&format!("{bits} bits, compliant loads held"), held);
+        let trials = (0..).zip(&loads).flat_map(|(seed, real)| {
+            Shape::TESTING.map(|shape| {
+                let projected = project(&real.strips, &real.manifest, shape, seed).unwrap();
+                let [left, top, right, bottom] = projected.bounds;
+                let (columns, rows) = (left..right, top..bottom);
+                Trial::new(interpret(&projected.strips, real), &PixelBox { columns, rows }).is_detected()
+            })
+        });
+        report_rate(&format!("{bits} bits, objects found"), trials)
+    });
+    assert!(fine >= 0.95 * coarse);
+}
+
 #[test]
 #[ignore = "slow: statistics"]
 fn real_empty_containers_are_released_alone_and_in_pairs() {

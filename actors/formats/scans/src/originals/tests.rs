@@ -8,6 +8,7 @@ use portcullis_domain::codec::{from_bytes, to_bytes};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::Digest;
 use portcullis_domain::id::Timestamp;
+use portcullis_domain::manifest::GoodsItem;
 use portcullis_domain::policy::FindingRule;
 use portcullis_domain::scan::is_same_image;
 use portcullis_test_support::Missing;
@@ -25,6 +26,15 @@ fn sample_file(name: &str) -> Vec<u8> {
 
 /// Loads the real scans in `set` (all sets if empty), in the order of `labels.csv`.
 fn real_scans(set: &str) -> Option<Vec<Vec<u8>>> {
+    Some(
+        real_scans_with_size_types(set)?
+            .into_iter()
+            .map(|(bytes, _)| bytes)
+            .collect(),
+    )
+}
+
+fn real_scans_with_size_types(set: &str) -> Option<Vec<(Vec<u8>, String)>> {
     let dir = PathBuf::from(std::env::var_os("PORTCULLIS_TEST_DATA").unwrap_or_default()).join("scans");
     let Ok(labels) = std::fs::read_to_string(dir.join("labels.csv")) else {
         Missing::OutsideData.skip("scans/labels.csv");
@@ -32,7 +42,10 @@ fn real_scans(set: &str) -> Option<Vec<Vec<u8>>> {
     };
     let rows = labels.lines().skip(1).map(|row| Vec::from_iter(row.split(',')));
     let rows = rows.filter(|row| set.is_empty() || row[3] == set);
-    Some(rows.map(|row| std::fs::read(dir.join(row[0])).unwrap()).collect())
+    Some(
+        rows.map(|row| (std::fs::read(dir.join(row[0])).unwrap(), row[4].to_owned()))
+            .collect(),
+    )
 }
 
 fn decode_grey(bytes: &[u8]) -> GrayImage {
@@ -63,6 +76,10 @@ fn with_subject<T>(empty: &[bool], position: usize, size_type: &str, run: impl F
         size_type: size_type.into(),
         ..Manifest::default()
     }));
+    with_manifests(&manifests, position, run)
+}
+
+fn with_manifests<T>(manifests: &[Manifest], position: usize, run: impl FnOnce(&ScanSubject<'_>) -> T) -> T {
     let equipment = &EquipmentId::new("MSKU1234565").unwrap();
     let declared = |manifest| DeclaredContainer { manifest, equipment };
     let (code, tier) = (FindingCode::LoadInEmpty, Tier::Review);
@@ -70,7 +87,7 @@ fn with_subject<T>(empty: &[bool], position: usize, size_type: &str, run: impl F
         declared: declared(&manifests[position]),
         neighbour: manifests.get(1 - position).map(declared),
         position: position as u8,
-        containers: empty.len() as u8,
+        containers: manifests.len() as u8,
         policy: &Policy {
             findings: vec![FindingRule { code, tier }],
             ..Policy::initial()
@@ -511,4 +528,51 @@ fn real_scans_show_their_floor_unless_cropped() {
         missed.extend(top.findings.is_empty().then_some(index));
     }
     assert_eq!(missed, [0_usize; 0]);
+}
+
+/// Returns whether the image contradicts a declaration of `goods_kg` in a container of `size_type` by stating `fact`.
+fn contradicts(originals: &Originals, size_type: &str, goods_kg: u64, fact: &str) -> bool {
+    let manifest = Manifest {
+        size_type: size_type.into(),
+        goods: vec![GoodsItem {
+            gross_mass_g: Some(goods_kg * 1_000),
+            ..GoodsItem::default()
+        }],
+        ..Manifest::default()
+    };
+    let results = with_manifests(&[manifest], 0, |subject| originals.measure(subject));
+    let mut findings = results.iter().flat_map(|result| &result.evidence.findings);
+    findings.any(|item| item.finding.facts.as_ref().is_some_and(|facts| facts.id() == fact))
+}
+
+#[test]
+#[ignore = "slow: statistics"]
+fn real_images_contradict_a_wrong_length_or_status_and_never_the_right_one() {
+    let (mut singles, mut other_lengths, mut empties, mut missing_loads, mut laden_looking_empty) = (0, 0, 0, 0, 0);
+    for set in ["laden", "empty", "empty_reefer", "tank", "partial"] {
+        let Some(scans) = real_scans_with_size_types(set) else {
+            return;
+        };
+        for (index, (bytes, size_type)) in scans.iter().enumerate() {
+            let originals = read_images(&[bytes], ImageSetup::default());
+            let other = format!(
+                "{}{}",
+                if size_type.starts_with('2') { '4' } else { '2' },
+                &size_type[1..]
+            );
+            let looks_empty = contradicts(&originals, size_type, 12_000, "image-empty-but-declared-full");
+            laden_looking_empty += u32::from(matches!(set, "laden" | "tank") && looks_empty);
+            assert!(
+                !contradicts(&originals, size_type, 0, "image-other-length"),
+                "{set} {index}"
+            );
+            singles += 1;
+            other_lengths += u32::from(contradicts(&originals, &other, 0, "image-other-length"));
+            empties += u32::from(set.starts_with("empty"));
+            missing_loads += u32::from(set.starts_with("empty") && looks_empty);
+        }
+    }
+    eprintln!("wrong length found: {other_lengths} of {singles}; missing load found: {missing_loads} of {empties}");
+    assert!(2 * other_lengths > singles && 10 * missing_loads > 9 * empties);
+    assert!(laden_looking_empty <= 1, "only one load weighs less than a tonne");
 }

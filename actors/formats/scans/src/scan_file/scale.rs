@@ -16,6 +16,8 @@ const ASSUMED_VEHICLE_SIZE_UM: (u32, u32) = (17_000_000, 4_400_000);
 const DOOR_SHARE_20FT_MIN: f64 = 0.018;
 /// An end frame that takes up a larger share of the length is a refrigeration unit, not a door.
 const DOOR_SHARE_MAX: f64 = 0.042;
+/// The outline of a 20-foot container is at most this many times as long as high, unless its truck crawls.
+const ASPECT_20FT_MAX: f64 = 2.75;
 /// How far from each end to search for the frame, as a fraction of the container's length.
 const END_SEARCH_DEPTH: f64 = 0.06;
 /// The first and last row to search for the frame, as fractions of the container's height, measured from the roof.
@@ -103,6 +105,26 @@ impl Scan {
         let outlines = OutlineCache::default();
         let outline = outlines.locate(self, geometry, self.rough_pitch()).ok()?;
         Some(self.size_type_of(geometry, &outline, &outlines))
+    }
+
+    /// Returns the length in millimetres of a single, whole container, if all signs of it agree. Each can mislead by
+    /// itself, and a wrong length stops the container.
+    pub(crate) fn evident_length_mm(&self, outlines: &OutlineCache) -> Option<f64> {
+        let outline = outlines.locate(self, &Geometry::default(), self.rough_pitch()).ok()?;
+        let ([corners], true) = (outline.boxes.as_slice(), outline.whole) else {
+            return None;
+        };
+        let (columns, rows) = container_size(corners);
+        let signs_of_40ft = [
+            self.door_frame_share(corners) < DOOR_SHARE_20FT_MIN,
+            columns >= WIDTH_SHARE_40FT_MIN * f64::from(self.width),
+            columns > ASPECT_20FT_MAX * rows,
+        ];
+        match signs_of_40ft {
+            [true, true, true] => SizeType("45G1").length_mm(),
+            [false, false, false] => SizeType("22G1").length_mm(),
+            _ => None,
+        }
     }
 
     /// Returns the number of containers in the image, up to two.

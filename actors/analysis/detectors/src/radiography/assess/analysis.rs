@@ -66,7 +66,7 @@ impl<'a> ImageAnalysis<'a> {
 }
 
 /// Returns the declared mass of the goods, or `None` if it is missing or zero, or the container is declared empty.
-fn declared_kg(manifest: &Manifest) -> Option<f64> {
+pub(super) fn declared_kg(manifest: &Manifest) -> Option<f64> {
     let grams = manifest
         .declared_mass_g()
         .filter(|grams| *grams > 0 && !manifest.empty)?;

@@ -1,4 +1,4 @@
-//! Measures the contents of a container that is declared empty.
+//! Tells an empty container from a loaded one.
 //!
 //! Total mass is unreliable: walls vary, the fan beam projects the roof and floor as bands, and the grey scale may be
 //! unknown. These effects are constant along the container, however. A load is therefore detected as an excess over its
@@ -33,6 +33,8 @@ const WALLS_EXCESS_MAX: f32 = 12.0;
 const MAX_FLOOR_KG: f64 = 700.0;
 /// Anything lighter is dunnage (packing material), or is left to the anomaly search.
 const LOAD_MIN_KG: f64 = 100.0;
+/// A load of this mass per metre of container cannot be overlooked, at any grey scale.
+const EVIDENT_KG_PER_M: f64 = 600.0;
 
 /// Goods in a container that should have none.
 #[derive(Debug, Clone, PartialEq)]
@@ -79,6 +81,15 @@ impl Contents {
                 .max_by_key(|part| part.cells.len())
                 .map(|part| part.bounds),
         }
+    }
+
+    /// Returns whether the container shows no load, although one of `declared_kg` would be evident.
+    pub(crate) fn lacks_load(scene: &Scene, load: &Load, declared_kg: f64) -> bool {
+        let (columns_per_10_m, _) = scene.mm_to_cells((10_000.0, 0.0));
+        let length_m = 10.0 * scene.mass.columns as f64 / columns_per_10_m as f64;
+        declared_kg >= EVIDENT_KG_PER_M * length_m
+            && load.goods_kg + load.hidden_kg_max < declared_kg / 4.0
+            && !Self::measure(scene, load).is_load()
     }
 
     pub(crate) fn is_load(&self) -> bool {

@@ -98,6 +98,13 @@ impl<'a> Marks<'a> {
         }
     }
 
+    /// Adds the marks of another analysis of the same image.
+    pub(crate) fn append(&mut self, other: Marks<'_>) {
+        for (bounds_mm, label) in other.entries {
+            self.add(bounds_mm, label);
+        }
+    }
+
     pub(crate) fn is_empty(&self) -> bool {
         self.entries.is_empty()
     }

@@ -457,17 +457,20 @@ fn small_length_error_is_corrected_and_large_error_is_reported() {
             pass.load()
         );
     }
-    for pass in [
-        with_column_width(7_000),
-        with_column_width(14_000),
-        FinishedPass::new(&strips, "42G1"),
+    for (pass, expected) in [
+        (with_column_width(7_000), "according to its size code"),
+        (with_column_width(14_000), "according to its size code"),
+        (
+            FinishedPass::new(&strips, "42G1"),
+            "a 20-foot container, but a 40-foot one is declared",
+        ),
     ] {
         assert_ne!(pass.ability(), DetectionCapability::Clear);
         assert!(!pass.load().mass_comparable);
         assert!(
             pass.finding_detail(FindingCode::OutlineUnknown)
                 .unwrap()
-                .contains("according to its size code")
+                .contains(expected)
         );
     }
 }
