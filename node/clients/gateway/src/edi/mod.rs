@@ -241,9 +241,11 @@ impl Gateway<'_> {
             };
             first_failure = first_failure.or(Box::pin(drain_inbox).await.err());
         }
-        first_failure
-            .or(Box::pin(syncer.sync(self)).await.err())
-            .map_or(Ok(()), Err)
+        first_failure = first_failure.or(Box::pin(syncer.sync(self)).await.err());
+        if syncer.has_pending_reads() {
+            first_failure = first_failure.or(Box::pin(syncer.sync(self)).await.err());
+        }
+        first_failure.map_or(Ok(()), Err)
     }
 
     fn prune(&self) -> Result<(), Failure> {

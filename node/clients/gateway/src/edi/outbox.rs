@@ -28,6 +28,9 @@ const STAGING_DIR: &str = ".staging";
 const RECORD_FILE: &str = "state.json";
 /// The lease is not renewed while files are written. A batch that outlasts it is discarded, and would never be delivered.
 const STATUS_FILES_PER_BATCH: usize = 50;
+/// The range of the pause before a stop that was rejected more than once is repeated.
+const FIRST_PAUSE_MS: u64 = 30_000;
+const PAUSE_MAX_MS: u64 = 3_600_000;
 
 /// The last status sent to a partner for a container.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -42,11 +45,36 @@ pub(super) struct SentStatus {
     pub(super) message: Option<(u64, usize)>,
     #[serde(default)]
     pub(super) attempt: Attempt,
+    /// How often the status has been repeated.
+    #[serde(default)]
+    pub(super) repeats: u32,
+    /// When a rejected status is due again.
+    #[serde(default)]
+    pub(super) repeat_at_ms: u64,
+    /// When the status was sent, if it is the stop that ended a visit. It is kept for a day, in case it is rejected.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) ended_at_ms: Option<u64>,
     #[serde(default)]
     pub(super) permit: PermitState,
 }
 
-/// A rejected status is repeated only once, because a partner that rejects everything would cause an endless exchange.
+impl SentStatus {
+    pub(super) fn is_due_again(&self, now_ms: u64) -> bool {
+        self.attempt == Attempt::Rejected && now_ms >= self.repeat_at_ms
+    }
+
+    /// Schedules the repetition: the first at once, and further ones after pauses that double.
+    fn reject(&mut self, now_ms: u64) {
+        let doubled_ms = self
+            .repeats
+            .checked_sub(1)
+            .map(|doublings| FIRST_PAUSE_MS << doublings.min(16));
+        self.repeat_at_ms = doubled_ms.map_or(0, |pause_ms| now_ms + pause_ms.min(PAUSE_MAX_MS));
+        self.attempt = Attempt::Rejected;
+    }
+}
+
+/// A rejected stop is repeated until it is accepted, and a rejected release once.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(super) enum Attempt {
@@ -95,6 +123,9 @@ struct Record {
     /// The containers that the partner was told to block.
     #[serde(default)]
     stops: Stops,
+    /// The size of the log when the statuses were read.
+    #[serde(default)]
+    log_size: Option<u64>,
     /// The staging directory had the original, which another member may have changed since.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     is_shared: bool,
@@ -282,7 +313,7 @@ impl Outbox {
         self.send(Vec::new(), StatusChanges::new(), None)
     }
 
-    /// Marks the current statuses that the partner has rejected, so that the next sync repeats them, and returns their
+    /// Marks the current statuses that the partner has rejected, so that a later sync repeats them, and returns their
     /// containers. A rejection concerns a whole interchange only if it names none of its messages.
     pub(super) fn mark_rejected(&mut self, rejections: &[Vec<String>]) -> Result<BTreeSet<String>, Failure> {
         self.recover()?;
@@ -315,22 +346,36 @@ impl Outbox {
             }
             rejected.extend(named.into_iter().cloned());
         }
+        let release_code = self.partner.codes.code(Status::Released).to_string();
         for (container, sent) in &mut self.record.sent {
-            if sent.attempt == Attempt::First && rejected.contains(container) {
-                sent.attempt = Attempt::Rejected;
+            let is_repeated_stop = sent.attempt == Attempt::Repeated && sent.code != release_code;
+            if (sent.attempt == Attempt::First || is_repeated_stop) && rejected.contains(container) {
+                sent.reject(time::now());
             }
         }
         self.send(Vec::new(), StatusChanges::new(), None).map(|()| rejected)
     }
 
-    /// Returns the containers whose status has to be repeated.
-    pub(super) fn rejected_containers(&self) -> BTreeSet<String> {
-        let rejected = self
-            .record
-            .sent
-            .iter()
-            .filter(|(_, sent)| sent.attempt == Attempt::Rejected);
+    /// Returns the containers whose status has to be repeated now.
+    pub(super) fn rejected_containers(&self, now_ms: u64) -> BTreeSet<String> {
+        let rejected = self.record.sent.iter().filter(|(_, sent)| sent.is_due_again(now_ms));
         rejected.map(|(container, _)| container.clone()).collect()
+    }
+
+    /// Returns the log size that the statuses reflect, if it is known for `cluster`.
+    pub(super) fn log_size(&self, cluster: &str) -> Option<u64> {
+        self.record.log_size.filter(|_| self.record.stops.cluster == cluster)
+    }
+
+    /// Advances to `log_size`. The containers in `had_permit` had one that ended unseen, so their end is still to be sent.
+    /// The next [`send`](Self::send) persists both.
+    pub(super) fn advance(&mut self, log_size: u64, had_permit: &BTreeSet<String>) {
+        self.record.log_size = Some(log_size);
+        for container in had_permit {
+            if let Some(sent) = self.record.sent.get_mut(container) {
+                sent.permit = PermitState::Unused;
+            }
+        }
     }
 
     pub(super) fn has_acknowledged(&self, delivery_id: &str) -> bool {

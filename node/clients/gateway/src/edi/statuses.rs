@@ -7,9 +7,11 @@
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
+use futures::future::try_join_all;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use portcullis_command::client::Cluster;
 use portcullis_command::failure::{CallKind, Exit, Failure};
@@ -61,6 +63,11 @@ const STATUS_EVENTS: [&str; 16] = [
     "routing_changed",
 ];
 
+/// Each failed search for missed permits delays the next holds, so they are limited.
+const PERMIT_SEARCHES_MAX: u32 = 3;
+/// How long a partner can reject the stop that ended a visit.
+const ENDED_STOP_KEPT_MS: u64 = 24 * 3_600_000;
+
 /// The text of a status that follows the end of an unused permit.
 const PERMIT_ENDED: &str = "NO PERMIT TO MOVE";
 
@@ -86,8 +93,10 @@ pub(super) struct StatusSyncer {
     denied_terminals: BTreeSet<String>,
     /// The containers with a radiation alarm.
     alarmed: BTreeSet<String>,
-    /// Containers whose alarm was raised or cleared in the last sync. The next sync re-reads them.
-    alarm_changed: BTreeSet<String>,
+    /// Containers whose alarm or permit changed in the last sync. The next sync re-reads them.
+    to_reread: BTreeSet<String>,
+    /// How often the log may still be searched for the permits that a full comparison has missed.
+    permit_searches_left: u32,
 }
 
 impl StatusSyncer {
@@ -138,7 +147,7 @@ impl StatusSyncer {
             };
             let events = timeout(
                 cluster.timeout(),
-                containers_in_events(cluster, self.endpoint_index, from, head.size, is_relevant),
+                containers_in_events(cluster, self.endpoint_index, from..head.size, &[], is_relevant),
             )
             .await;
             changed = events
@@ -150,9 +159,13 @@ impl StatusSyncer {
         let (mut latest, mut failure) = (LatestInspections::new(), None);
         let to_read = match changed.filter(|changed| changed.len() <= MAX_INDIVIDUAL_READS) {
             Some(mut changed) => {
-                changed.extend(outboxes.iter().flat_map(|outbox| outbox.borrow().rejected_containers()));
+                changed.extend(
+                    outboxes
+                        .iter()
+                        .flat_map(|outbox| outbox.borrow().rejected_containers(time::now())),
+                );
                 let lifted = self.no_longer_detained(cluster, &outboxes, head.size).await?;
-                &(&changed | &lifted) | &self.alarm_changed
+                &(&changed | &lifted) | &self.to_reread
             }
             None => {
                 latest = open_inspections(cluster).await?;
@@ -160,14 +173,13 @@ impl StatusSyncer {
                 for outbox in &outboxes {
                     let mut outbox = outbox.borrow_mut();
                     failure = outbox.recover().err().or(failure);
-                    closed.extend(
-                        outbox
-                            .sent_statuses()
-                            .keys()
-                            .filter(|id| !latest.contains_key(*id))
-                            .cloned(),
-                    );
+                    let current = outbox
+                        .sent_statuses()
+                        .iter()
+                        .filter(|(_, sent)| sent.ended_at_ms.is_none());
+                    closed.extend(current.map(|(id, _)| id.clone()).filter(|id| !latest.contains_key(id)));
                 }
+                self.permit_searches_left = PERMIT_SEARCHES_MAX;
                 closed
             }
         };
@@ -190,7 +202,7 @@ impl StatusSyncer {
         // Read alarms after inspections, so that a scan result is never processed without its alarm.
         if has_grown || !latest.is_empty() {
             let alarmed = radiation_alarms(cluster).await?;
-            self.alarm_changed = &alarmed ^ &self.alarmed;
+            self.to_reread = &alarmed ^ &self.alarmed;
             self.alarmed = alarmed;
         }
         let log_size = if latest.is_empty() {
@@ -209,9 +221,12 @@ impl StatusSyncer {
         };
         // One partner's full disk must not block holds to the others.
         let (mut delivered, mut withheld) = (BTreeMap::new(), Vec::new());
-        for cell in outboxes {
+        for &cell in &outboxes {
             let mut outbox = cell.borrow_mut();
             let sent = outbox.bind_to_cluster(&recovery).and_then(|()| {
+                if self.permit_searches_left == 0 {
+                    outbox.advance(head.size, &BTreeSet::new());
+                }
                 let differences = differences(&outbox, &latest, &self.alarmed, read_point);
                 send_differences(gateway, &mut outbox, differences).map(|containers| withheld.push((cell, containers)))
             });
@@ -232,7 +247,42 @@ impl StatusSyncer {
         if let Some(failure) = failure {
             return Err(failure);
         }
+        if self.permit_searches_left > 0 {
+            self.search_missed_permits(cluster, &outboxes, &head).await?;
+        }
         self.position = (!has_reported).then_some((head.cluster_id, head.size));
+        Ok(())
+    }
+
+    /// Returns whether another sync has statuses to send, even if the log has not grown.
+    pub(super) fn has_pending_reads(&self) -> bool {
+        !self.to_reread.is_empty()
+    }
+
+    /// Finds the permits that were cancelled since each outbox was last written, which a container's state does not show.
+    /// The next sync reports them.
+    async fn search_missed_permits(
+        &mut self,
+        cluster: &Cluster,
+        outboxes: &[&RefCell<Outbox>],
+        head: &v1::GetHeadResponse,
+    ) -> Result<(), Failure> {
+        let searches = outboxes.iter().map(|outbox| {
+            let entries = outbox.borrow().log_size(&head.cluster_id).unwrap_or(head.size)..head.size;
+            containers_in_events(cluster, self.endpoint_index, entries, &["permit_cancelled"], |_| true)
+        });
+        let Ok(Ok(found)) = timeout(cluster.timeout(), try_join_all(searches)).await else {
+            self.permit_searches_left -= 1;
+            self.endpoint_index += 1;
+            return Ok(());
+        };
+        self.permit_searches_left = 0;
+        for (outbox, containers) in outboxes.iter().zip(found) {
+            let mut outbox = outbox.borrow_mut();
+            outbox.advance(head.size, &containers);
+            outbox.send(Vec::new(), StatusChanges::new(), None)?;
+            self.to_reread.extend(containers);
+        }
         Ok(())
     }
 
@@ -335,21 +385,22 @@ async fn open_inspections(cluster: &Cluster) -> Result<LatestInspections, Failur
     }
 }
 
-/// Returns the containers that are named by the relevant events of log entries `from..to`.
+/// Returns the containers that are named by the relevant events among `entries`. Empty `kinds` stand for all.
 async fn containers_in_events(
     cluster: &Cluster,
     node: usize,
-    from: u64,
-    to: u64,
+    Range { start: from, end: to }: Range<u64>,
+    kinds: &[&str],
     is_relevant: impl Fn(&v1::Event) -> bool,
 ) -> Result<BTreeSet<String>, Failure> {
     let (mut containers, mut inspections_to_resolve) = (BTreeSet::new(), BTreeSet::new());
-    if from == to {
+    if from >= to {
         return Ok(containers);
     }
     let to_failure = |status: tonic::Status| Failure::from_status(&status, CallKind::Read);
     let request = v1::WatchRequest {
         from_entry: Some(from),
+        kinds: kinds.iter().map(ToString::to_string).collect(),
         ..Default::default()
     };
     let (channel, _) = cluster.connect(node).await.map_err(to_failure)?;
@@ -443,7 +494,10 @@ fn differences(
         let Ok(equipment) = EquipmentId::new(container) else {
             continue;
         };
-        let last_sent = outbox.sent_statuses().get(container);
+        let last_sent = outbox
+            .sent_statuses()
+            .get(container)
+            .filter(|sent| sent.ended_at_ms.is_none());
         let is_in_scope = |case: &v1::Inspection| match partner.status_scope {
             StatusScope::Terminal => case.terminal == partner.terminal,
             StatusScope::Announced => case.source == partner.source || case.other_sources.contains(&partner.source),
@@ -505,27 +559,50 @@ fn differences(
             instruction: instruction.map(instruction_text).unwrap_or_default().to_uppercase(),
             code: code.to_string(),
             permit: permit_state(inspection.as_ref().filter(|_| !status.lifts_hold()), last_for_visit),
+            ended_at_ms: (!open).then_some(read_point.now_ms),
             ..SentStatus::default()
         };
+        let is_kept = open || code != release_code;
         let is_unchanged = |sent: &SentStatus| {
             (sent.inspection, &sent.code) == (number, &current.code)
                 && (current.instruction.is_empty() || sent.instruction == current.instruction)
                 && (sent.permit, current.permit) != (PermitState::Unused, PermitState::Ended)
         };
         let unchanged = last_sent.filter(|sent| is_unchanged(sent));
-        if unchanged.is_none_or(|sent| sent.attempt == Attempt::Rejected) {
-            current.attempt = unchanged.map_or(Attempt::First, |_| Attempt::Repeated);
-            let report = StatusReport {
-                equipment,
-                inspection: number,
-                code,
-            };
-            reports.push((report, open.then_some(current)));
-        } else if !open {
-            silent_changes.push((container.clone(), None));
-        } else if let Some(sent) = unchanged.filter(|sent| sent.permit != current.permit) {
-            let permit = current.permit;
-            silent_changes.push((container.clone(), Some(SentStatus { permit, ..sent.clone() })));
+        match unchanged.filter(|sent| !sent.is_due_again(read_point.now_ms)) {
+            None => {
+                (current.attempt, current.repeats) =
+                    unchanged.map_or((Attempt::First, 0), |sent| (Attempt::Repeated, sent.repeats + 1));
+                let report = StatusReport {
+                    equipment,
+                    inspection: number,
+                    code,
+                };
+                reports.push((report, is_kept.then_some(current)));
+            }
+            Some(sent) => {
+                let updated = is_kept.then(|| SentStatus {
+                    permit: current.permit,
+                    ended_at_ms: current.ended_at_ms,
+                    ..sent.clone()
+                });
+                silent_changes.extend((updated.as_ref() != Some(sent)).then(|| (container.clone(), updated)));
+            }
+        }
+    }
+    let replaced = BTreeSet::from_iter(reports.iter().map(|(report, _)| report.equipment.to_string()));
+    for (container, sent) in outbox
+        .sent_statuses()
+        .iter()
+        .filter(|(container, _)| !replaced.contains(*container))
+    {
+        match sent
+            .ended_at_ms
+            .map(|at_ms| at_ms + ENDED_STOP_KEPT_MS < read_point.now_ms)
+        {
+            Some(true) => silent_changes.push((container.clone(), None)),
+            Some(false) if sent.is_due_again(read_point.now_ms) => reports.extend(repetition(outbox, container, sent)),
+            _ => {}
         }
     }
     Differences {
@@ -534,6 +611,22 @@ fn differences(
         stops,
         withheld,
     }
+}
+
+/// Returns the report that repeats the stop of an ended visit.
+fn repetition(outbox: &Outbox, container: &str, sent: &SentStatus) -> Option<(StatusReport, Option<SentStatus>)> {
+    let mut codes = Status::ALL.into_iter().map(|status| outbox.partner.codes.code(status));
+    let report = StatusReport {
+        equipment: EquipmentId::new(container).ok()?,
+        inspection: sent.inspection,
+        code: codes.find(|code| code.to_string() == sent.code)?,
+    };
+    let repeated = SentStatus {
+        attempt: Attempt::Repeated,
+        repeats: sent.repeats + 1,
+        ..sent.clone()
+    };
+    Some((report, Some(repeated)))
 }
 
 /// Returns the state of the permit to move. `held` is `None` if the container needs none, because it may leave.
@@ -550,7 +643,10 @@ fn build_status_file(outbox: &mut Outbox, reports: &[(StatusReport, Option<SentS
         .iter()
         .map(|(report, sent)| (report.equipment.to_string(), sent.clone()));
     let texts = Vec::from_iter(reports.iter().map(|(_, sent)| match sent {
-        None => String::new(),
+        Some(SentStatus {
+            ended_at_ms: Some(_), ..
+        })
+        | None => String::new(),
         Some(sent) if sent.permit != PermitState::Ended => sent.instruction.clone(),
         Some(sent) if sent.instruction.is_empty() => PERMIT_ENDED.to_owned(),
         Some(sent) => format!("{}, {PERMIT_ENDED}", sent.instruction),
@@ -656,9 +752,17 @@ mod tests {
 
     /// Syncs `cases`, and returns the file that is sent.
     fn sync(outbox: &mut Outbox, cases: &[v1::Inspection]) -> String {
+        sync_at(outbox, cases, 0)
+    }
+
+    fn sync_at(outbox: &mut Outbox, cases: &[v1::Inspection], now_ms: u64) -> String {
+        let read_point = ReadPoint {
+            now_ms,
+            ..ReadPoint::default()
+        };
         outbox.partner.status_scope = StatusScope::Terminal;
         let latest = cases.iter().map(|case| (case.equipment_id.clone(), Some(case.clone())));
-        let found = differences(outbox, &latest.collect(), &BTreeSet::new(), ReadPoint::default());
+        let found = differences(outbox, &latest.collect(), &BTreeSet::new(), read_point);
         let file = build_status_file(outbox, &found.reports);
         let text = String::from_utf8(file.bytes.clone()).unwrap();
         outbox.send(vec![file], found.silent_changes, None).unwrap();
@@ -666,7 +770,7 @@ mod tests {
     }
 
     #[test]
-    fn rejected_status_is_resolved_by_its_reference_and_repeated_once() {
+    fn rejected_status_is_resolved_by_its_reference_and_repeated() {
         const OTHER: &str = "MSKU1234565";
         let mut cases = [1, 2].map(|number| inspection_at(number, Stage::Held));
         cases[1].equipment_id = OTHER.to_owned();
@@ -690,11 +794,44 @@ mod tests {
             assert_eq!(rejected, expected, "{message}");
 
             let mut restarted = open_outbox(base.path());
-            assert_eq!(Vec::from_iter(restarted.rejected_containers()), expected);
+            assert_eq!(Vec::from_iter(restarted.rejected_containers(0)), expected);
             assert_eq!(sync(&mut restarted, &cases).matches("GIS+7").count(), expected.len());
             assert_eq!(restarted.mark_rejected(&[rejected]).unwrap().len(), expected.len());
             assert!(!sync(&mut restarted, &cases).contains("GIS"));
         }
+    }
+
+    #[test]
+    fn a_rejected_stop_is_repeated_with_growing_pauses_even_after_its_visit_and_a_release_only_once() {
+        let rejection = [vec![CONTAINER.to_owned()]];
+        for (last, is_stop) in [(Stage::Held, true), (Stage::Withdrawn, true), (Stage::Released, false)] {
+            let base = tempfile::tempdir().unwrap();
+            let (mut outbox, cases) = (open_outbox(base.path()), [inspection_at(1, last)]);
+            sync(&mut outbox, &[inspection_at(1, Stage::Released)]);
+            sync_at(&mut outbox, &cases, time::now());
+            outbox.mark_rejected(&rejection).unwrap();
+            assert!(sync_at(&mut outbox, &cases, time::now()).contains("GIS"), "{last:?}");
+            for pause_s in [30, 60, 120] {
+                let rejected_ms = time::now();
+                outbox.mark_rejected(&rejection).unwrap();
+                assert!(!sync_at(&mut outbox, &cases, rejected_ms + pause_s * 1000 - 1).contains("GIS"));
+                let repeated = sync_at(&mut outbox, &cases, time::now() + pause_s * 1000);
+                assert_eq!(repeated.contains("GIS"), is_stop, "{last:?} {pause_s}");
+            }
+            assert!(!sync_at(&mut outbox, &cases, time::now() + 3_600_000).contains("GIS"));
+            sync_at(&mut outbox, &[], time::now() + 2 * ENDED_STOP_KEPT_MS);
+            assert_eq!(outbox.sent_statuses().is_empty(), last == Stage::Withdrawn);
+        }
+    }
+
+    #[test]
+    fn a_permit_that_came_and_went_unseen_repeats_the_hold() {
+        let base = tempfile::tempdir().unwrap();
+        let (mut outbox, cases) = (open_outbox(base.path()), [inspection_at(1, Stage::Held)]);
+        sync(&mut outbox, &cases);
+        outbox.advance(9, &BTreeSet::from([CONTAINER.to_owned()]));
+        assert!(sync(&mut outbox, &cases).contains(PERMIT_ENDED));
+        assert!(!sync(&mut outbox, &cases).contains("GIS"));
     }
 
     #[test]
