@@ -308,6 +308,14 @@ pub(super) fn receive(
     if state.baseline.contains_key(ENVIRONMENT_FILE) && !stored.files.contains_key(ENVIRONMENT_FILE) {
         let _ = std::fs::remove_file(installation.config_path(ENVIRONMENT_FILE));
     }
+    for name in own
+        .keys()
+        .filter(|name| Path::new(name).starts_with(shared_files::LANGUAGES_DIRECTORY))
+    {
+        if state.baseline.contains_key(name) && !stored.files.contains_key(name) {
+            let _ = std::fs::remove_file(installation.config_path(name));
+        }
+    }
     if changed.contains_key(GATEWAY_KEY) {
         gateway_key::install(installation)?;
     }

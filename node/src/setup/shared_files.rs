@@ -23,6 +23,7 @@ use crate::output::print_stderr;
 pub(super) const SETTINGS_FILES: [&str; 4] = [NODE_CONFIG, GATEWAY_CONFIG, PARTNERS_CONFIG, SETTINGS_FILE];
 /// Shared although no setting names them.
 const OTHER_FILES: [&str; 5] = [CA_CERTIFICATE, CA_KEY, GATEWAY_KEY, WRAPPING_KEY_FILE, ENVIRONMENT_FILE];
+pub(super) const LANGUAGES_DIRECTORY: &str = "languages";
 /// Keeps the sections of the node's configuration that could not be applied. A restore may leave no other copy.
 const OMITTED_SECTIONS: &str = "node.toml.omitted";
 /// Far above any mapping, layout or key. The cluster stores 2 MiB in all.
@@ -103,6 +104,7 @@ fn may_share(name: &str) -> bool {
 pub(super) fn collect(installation: &Installation) -> anyhow::Result<(Files, BTreeSet<String>)> {
     let (mut files, mut references) = (Files::new(), BTreeSet::new());
     let mut names = BTreeSet::from(OTHER_FILES.map(str::to_owned));
+    names.extend(language_files(installation));
     for name in SETTINGS_FILES {
         let mut table = read_config(installation, name)?;
         if table.is_empty() {
@@ -140,11 +142,39 @@ pub(super) fn collect(installation: &Installation) -> anyhow::Result<(Files, BTr
     Ok((files, references))
 }
 
+/// Returns the names of the files in the folder of each language, or none if the cluster has no room for them.
+fn language_files(installation: &Installation) -> Vec<String> {
+    let entries = |directory: PathBuf| std::fs::read_dir(directory).into_iter().flatten().flatten();
+    let files = entries(installation.config_path(LANGUAGES_DIRECTORY)).flat_map(|tag| entries(tag.path()));
+    let paths = Vec::from_iter(
+        files
+            .map(|file| file.path())
+            .filter(|path| path.extension().is_some_and(|end| end == "ftl")),
+    );
+    if paths
+        .iter()
+        .filter_map(|path| Some(path.metadata().ok()?.len()))
+        .sum::<u64>()
+        > MAX_FILE_BYTES
+    {
+        print_stderr(format!(
+            "Warning: {LANGUAGES_DIRECTORY} is too large to share; copy it to each member."
+        ));
+        return Vec::new();
+    }
+    let name = |path: &PathBuf| Some(path.strip_prefix(&installation.config_dir).ok()?.to_str()?.to_owned());
+    paths.iter().filter_map(name).collect()
+}
+
 /// Fails if a service would not start with this machine's settings, so that a mistake does not reach the other members.
 pub(super) fn validate(installation: &Installation) -> anyhow::Result<()> {
     let config = load_node_config(installation)?;
     if let Some(missing) = named_files(&config).find(|file| !installation.config_dir.join(file).exists()) {
         bail!("{NODE_CONFIG} names {}, which does not exist", missing.display());
+    }
+    let languages = installation.config_path(LANGUAGES_DIRECTORY);
+    if languages.is_dir() {
+        portcullis_console::check_languages(&languages).map_err(anyhow::Error::msg)?;
     }
     let (gateway, partners) = (
         installation.config_path(GATEWAY_CONFIG),
@@ -305,6 +335,23 @@ mod tests {
         assert_eq!(value(NODE_CONFIG, "login.secret"), path("config/login.secret"));
         assert_eq!(value(GATEWAY_CONFIG, "scanners.one.folder"), path("scans"));
         assert_eq!(std::fs::read(second.config_path("north.toml")).unwrap(), b"mapping");
+    }
+
+    #[test]
+    fn a_member_gets_the_language_folders() {
+        let dir = tempfile::tempdir().unwrap();
+        let [first, second] = ["first", "second"].map(|name| machine(&dir.path().join(name), &[]));
+        std::fs::create_dir_all(first.config_path("languages/fr")).unwrap();
+        for name in ["office.ftl", "notes.txt"] {
+            std::fs::write(first.config_path(&format!("languages/fr/{name}")), "back = Retour").unwrap();
+        }
+        let (files, references) = collect(&first).unwrap();
+        assert_eq!(Vec::from_iter(files.keys()), ["languages/fr/office.ftl"]);
+        apply(&second, &files, &references).unwrap();
+        assert_eq!(
+            std::fs::read(second.config_path("languages/fr/office.ftl")).unwrap(),
+            b"back = Retour"
+        );
     }
 
     #[test]

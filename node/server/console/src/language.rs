@@ -39,6 +39,11 @@ pub fn load_languages(directory: &Path) -> Result<(), String> {
         .map_err(|_| "the languages are already loaded".to_owned())
 }
 
+/// Fails if [`load_languages`] would reject a file in `directory`.
+pub fn check_languages(directory: &Path) -> Result<(), String> {
+    folders::read_overlay(directory).map(drop)
+}
+
 /// A language that has a folder of catalogues.
 #[derive(Clone, Copy)]
 pub(crate) struct Language(&'static Folder);

@@ -127,7 +127,7 @@ pub use decision::reason_contradiction;
 pub use detail::translate_detail;
 pub use formatting::size_label;
 pub use gate::resolvable_by;
-pub use language::load_languages;
+pub use language::{check_languages, load_languages};
 pub use report::{CaseRecord, ScreeningReport, standalone_page};
 pub use reports::{csv_field, report_cell_text, report_csv, report_html, report_json};
 pub use training_report::translatable_text;
