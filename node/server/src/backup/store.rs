@@ -18,6 +18,7 @@ mod download;
 #[cfg(test)]
 mod incremental_tests;
 mod inventory;
+mod leftovers;
 mod personal_index;
 #[cfg(test)]
 mod protected_tests;

@@ -1,6 +1,7 @@
 //! Deletes old backups, and the objects that no remaining backup needs.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use portcullis_consensus::HistoryReader;
 use portcullis_domain::replica_placement::ReadingEvent;
@@ -12,7 +13,7 @@ use super::{BackupRecord, Catalog, DAY_MS, Store};
 const MIN_RETAINED: usize = 12;
 /// Another node's latest backup is kept until it is this old, and so are that node's uploads that no backup refers to
 /// yet. The node may still need them for a backup in progress.
-const GRACE_PERIOD_MS: u64 = 2 * DAY_MS;
+pub(super) const GRACE_PERIOD_MS: u64 = 2 * DAY_MS;
 
 /// Prunes the store after `new_backup` has been verified. Returns the number of deleted backups.
 pub(super) async fn after_backup(
@@ -51,6 +52,7 @@ pub(super) async fn after_backup(
                         if !delete_failed {
                             let keys = store.objects_under(&prefix).await?.into_keys().collect();
                             delete_failed = !delete_in_order(store, keys).await;
+                            store.remove_interrupted_uploads(&prefix, Duration::ZERO);
                         }
                     }
                 }
@@ -67,6 +69,8 @@ pub(super) async fn after_backup(
     // Interrupted backups leave unreferenced objects.
     for kind in ["personal", "state"] {
         let own_prefix = format!("{cluster}/{kind}/{}/", new_backup.node);
+        store.remove_interrupted_uploads(&own_prefix, Duration::ZERO);
+        store.remove_interrupted_uploads(&format!("{cluster}/{kind}"), Duration::from_millis(GRACE_PERIOD_MS));
         for (key, object) in inventory.objects_with_prefix(format!("{cluster}/{kind}/")) {
             if key.starts_with(&own_prefix) || !is_recent(object.last_modified.timestamp_millis().unsigned_abs()) {
                 garbage.insert(key.clone());
@@ -84,7 +88,10 @@ pub(super) async fn after_backup(
         pruned += usize::from(store.delete(&key).await);
     }
     store.protection_mut().unpruned |= delete_failed;
-    Ok(pruned)
+    Ok(pruned
+        + store
+            .prune_former_clusters(new_backup, reader.ledger(), keep_days)
+            .await?)
 }
 
 /// Deletes objects in order, stopping at the first failure. Returns whether all were deleted.
