@@ -23,6 +23,7 @@ const EXCEPTIONS: &[(&str, &str, &str)] = &[
     ("personal/pieces.rs", "tombstone", "part of the framing of portcullis-personal's records"),
     ("personal/replica.rs", "decode_record", "reads portcullis-personal's `Record` from bytes"),
     ("selector/hits.rs", "encode", "converts the server's `MatchedEntry`"),
+    ("services/access_log.rs", "to_looks", "converts the entries of the server's access log"),
     ("services/access.rs", "explain", "evaluates the server's RBAC table"),
     ("services/cluster.rs", "describe_node", "reads live Raft and heartbeat state; wire encodes the ledger's record"),
     ("services/cluster.rs", "encode_stages", "converts portcullis-consensus's `CommitStages`"),

@@ -1,18 +1,24 @@
 //! The access log: who was shown a case or its readings. It is a separate log, with one file per day in the data directory of the
-//! node that served the request. Nothing is shown before the access is recorded.
+//! node that served the request, and a copy on each other member. Nothing is shown before the access is recorded.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap, HashSet};
+use std::fs::{DirBuilder, File};
 use std::io::{ErrorKind, Write as _};
-use std::os::unix::fs::FileExt as _;
+use std::os::unix::fs::{DirBuilderExt as _, FileExt as _};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use portcullis_consensus::Blocking;
-use portcullis_domain::access::{Name, NameKind};
+use portcullis_domain::id::NodeId;
+use portcullis_proto::v1 as pb;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
+/// The subdirectory of the data directory with the copies, or mirrors, of the other nodes' logs.
+pub(crate) const MIRRORS_DIR: &str = "backup-cache/looks";
+/// The file beside a copy that has its [`CopyProgress`].
+const PROGRESS_FILE: &str = "progress.json";
 /// Repeated access by the same name to the same thing is recorded once within this window.
 const DEDUP_WINDOW: Duration = Duration::from_secs(600);
 /// The maximum number of entries that one query returns.
@@ -31,6 +37,27 @@ pub struct AccessLogEntry {
     pub inspection: u64,
     /// The container, or for readings the device that took them.
     pub detail: String,
+}
+
+impl From<pb::Look> for AccessLogEntry {
+    fn from(look: pb::Look) -> Self {
+        Self {
+            at_ms: look.at_ms,
+            name: look.name,
+            what: look.what,
+            inspection: look.inspection,
+            detail: look.detail,
+        }
+    }
+}
+
+/// How far a copy of another node's log reaches. Zero means not at all.
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
+pub(crate) struct CopyProgress {
+    /// When the copy was last complete.
+    pub(crate) until_ms: u64,
+    /// The time of its newest entry, by the other node's clock.
+    pub(crate) newest_ms: u64,
 }
 
 /// A filter for access log queries.
@@ -55,6 +82,7 @@ pub struct AccessLogStore(Arc<Inner>);
 
 #[derive(Debug)]
 struct Inner {
+    data_dir: PathBuf,
     folder: PathBuf,
     blocking: Blocking,
     /// When each access was last recorded, keyed by the entry's `name`, `what`, `inspection` and `detail`.
@@ -66,6 +94,7 @@ impl AccessLogStore {
     /// The access log in this data directory.
     pub fn new(data_dir: &Path, blocking: Blocking) -> Self {
         Self(Arc::new(Inner {
+            data_dir: data_dir.to_owned(),
             folder: data_dir.join("looks"),
             blocking,
             recent: Mutex::default(),
@@ -73,14 +102,11 @@ impl AccessLogStore {
         }))
     }
 
-    /// Records an access. Access by nodes is not recorded.
+    /// Records an access.
     ///
     /// # Errors
     /// Fails if the entry cannot be written. The caller must then withhold the data.
-    pub async fn record(&self, name: &Name, entry: AccessLogEntry) -> Result<(), String> {
-        if name.kind == NameKind::Node {
-            return Ok(());
-        }
+    pub async fn record(&self, entry: AccessLogEntry) -> Result<(), String> {
         let key = (
             entry.name.clone(),
             entry.what.clone(),
@@ -114,9 +140,42 @@ impl AccessLogStore {
     /// # Errors
     /// Fails if a file cannot be read.
     pub async fn list(&self, filter: AccessLogFilter) -> Result<Vec<AccessLogEntry>, String> {
-        let inner = Arc::clone(&self.0);
-        let read = self.0.blocking.run(move || inner.read(&filter)).await;
-        read.map_err(|error| format!("{}: {error}", self.0.folder.display()))
+        self.list_in(self.0.folder.clone(), filter).await
+    }
+
+    /// Like [`Self::list`], for this node's copy of another node's log.
+    pub(crate) async fn list_copy(&self, node: NodeId, filter: AccessLogFilter) -> Result<Vec<AccessLogEntry>, String> {
+        self.list_in(mirror_directory(&self.0.data_dir, node), filter).await
+    }
+
+    async fn list_in(&self, folder: PathBuf, filter: AccessLogFilter) -> Result<Vec<AccessLogEntry>, String> {
+        let name = folder.display().to_string();
+        let read = self.0.blocking.run(move || read_entries(&folder, &filter)).await;
+        read.map_err(|error| format!("{name}: {error}"))
+    }
+
+    /// Returns how far this node has copied another node's log.
+    pub(crate) async fn copy_progress(&self, node: NodeId) -> CopyProgress {
+        let path = mirror_directory(&self.0.data_dir, node).join(PROGRESS_FILE);
+        let read = move || Ok(serde_json::from_slice(&std::fs::read(path)?)?);
+        self.0.blocking.run(read).await.unwrap_or_default()
+    }
+
+    /// Adds entries, given newest first, to the copy of another node's log.
+    pub(crate) async fn extend_copy(
+        &self,
+        node: NodeId,
+        entries: Vec<AccessLogEntry>,
+        progress: CopyProgress,
+    ) -> std::io::Result<()> {
+        let directory = mirror_directory(&self.0.data_dir, node);
+        let extend = move || {
+            extend_mirror(&directory, &entries)?;
+            let staged = directory.join(PROGRESS_FILE).with_extension("new");
+            std::fs::write(&staged, serde_json::to_vec(&progress)?)?;
+            std::fs::rename(staged, directory.join(PROGRESS_FILE))
+        };
+        self.0.blocking.run(extend).await
     }
 }
 
@@ -126,48 +185,64 @@ pub(crate) fn file_name_for(at_ms: u64) -> String {
     at.unwrap_or(jiff::Timestamp::MAX).strftime("%F.jsonl").to_string()
 }
 
+pub(crate) fn mirror_directory(data_dir: &Path, node: NodeId) -> PathBuf {
+    data_dir.join(MIRRORS_DIR).join(node.0.to_string())
+}
+
+/// Appends the entries, given newest first, that a mirror lacks. The node and a backup may both do so.
+pub(crate) fn extend_mirror(directory: &Path, entries: &[AccessLogEntry]) -> std::io::Result<()> {
+    let mut by_day = BTreeMap::<String, Vec<String>>::new();
+    for entry in entries.iter().rev() {
+        by_day
+            .entry(file_name_for(entry.at_ms))
+            .or_default()
+            .push(serde_json::to_string(entry)?);
+    }
+    DirBuilder::new().recursive(true).mode(0o700).create(directory)?;
+    let lock = File::open(directory)?;
+    lock.lock()?;
+    for (day, mut lines) in by_day {
+        let path = directory.join(day);
+        let before = if path.exists() {
+            std::fs::read(&path)?
+        } else {
+            Vec::new()
+        };
+        let mut known = HashSet::<_>::from_iter(before.split(|byte| *byte == b'\n').map(<[u8]>::to_vec));
+        lines.retain(|line| known.insert(line.clone().into_bytes()));
+        if !lines.is_empty() {
+            append_lines(&path, lines.join("\n"))?;
+        }
+    }
+    Ok(())
+}
+
+fn append_lines(path: &Path, mut lines: String) -> std::io::Result<()> {
+    let mut file = File::options().create(true).read(true).append(true).open(path)?;
+    // A crash or a full disk may have left the last line unterminated. If so, start a new line.
+    let mut last_byte = *b"\n";
+    file.read_at(&mut last_byte, file.metadata()?.len().saturating_sub(1))?;
+    if last_byte != *b"\n" {
+        lines.insert(0, '\n');
+    }
+    lines.push('\n');
+    // A single write, so that a crash can truncate only the last line.
+    file.write_all(lines.as_bytes())
+}
+
 impl Inner {
     fn write(&self, entry: &AccessLogEntry) -> std::io::Result<()> {
-        let mut line = serde_json::to_vec(entry)?;
-        line.push(b'\n');
+        let line = serde_json::to_string(entry)?;
         let _guard = self.write_lock.lock().unwrap_or_else(PoisonError::into_inner);
         std::fs::create_dir_all(&self.folder)?;
-        let path = self.folder.join(file_name_for(entry.at_ms));
-        let mut file = std::fs::File::options()
-            .create(true)
-            .read(true)
-            .append(true)
-            .open(path)?;
-        // A crash or a full disk may have left the last line unterminated. If so, start a new line.
-        let mut last_byte = *b"\n";
-        file.read_at(&mut last_byte, file.metadata()?.len().saturating_sub(1))?;
-        if last_byte != *b"\n" {
-            line.insert(0, b'\n');
-        }
-        // A single write, so that a crash can truncate only the last line.
-        file.write_all(&line)
-    }
-
-    /// Returns the names of the files from the day of `since_ms` onwards, oldest first.
-    fn files(&self, since_ms: u64) -> std::io::Result<Vec<String>> {
-        let first_file_name = file_name_for(since_ms);
-        let mut files: Vec<String> = match std::fs::read_dir(&self.folder) {
-            Ok(entries) => entries
-                .filter_map(|entry| entry.ok()?.file_name().into_string().ok())
-                .filter(|name| name.ends_with(".jsonl") && *name >= first_file_name)
-                .collect(),
-            Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
-            Err(error) => return Err(error),
-        };
-        files.sort_unstable();
-        Ok(files)
+        append_lines(&self.folder.join(file_name_for(entry.at_ms)), line)
     }
 
     fn find_corruption(&self) -> std::io::Result<Option<String>> {
         // A truncated line is not corruption: its write failed, so the data was never shown.
         let is_damaged =
             |line: &[u8]| serde_json::from_slice::<AccessLogEntry>(line).is_err_and(|error| !error.is_eof());
-        for name in self.files(0)? {
+        for name in files(&self.folder, 0)? {
             let bytes = std::fs::read(self.folder.join(&name))?;
             if let Some(line) = bytes.split(|byte| *byte == b'\n').position(is_damaged) {
                 return Ok(Some(format!("line {} of {name} is not an entry", line + 1)));
@@ -175,33 +250,48 @@ impl Inner {
         }
         Ok(None)
     }
+}
 
-    fn read(&self, query: &AccessLogFilter) -> std::io::Result<Vec<AccessLogEntry>> {
-        let mut matching = Vec::new();
-        let mut files = self.files(query.since_ms)?;
-        files.retain(|name| query.until_ms == 0 || *name <= file_name_for(query.until_ms));
-        for name in files.iter().rev() {
-            let bytes = std::fs::read(self.folder.join(name))?;
-            let text = String::from_utf8_lossy(&bytes);
-            let entries = text
-                .lines()
-                .rev()
-                .filter_map(|line| serde_json::from_str::<AccessLogEntry>(line).ok());
-            matching.extend(entries.filter(|entry| {
-                (query.name.is_empty() || entry.name == query.name)
-                    && (query.inspection == 0
-                        || entry.inspection == query.inspection
-                        || query.digests.contains(&entry.detail))
-                    && entry.at_ms >= query.since_ms
-                    && (query.until_ms == 0 || entry.at_ms <= query.until_ms)
-            }));
-            if matching.len() >= QUERY_ENTRIES_MAX {
-                break;
-            }
+/// Returns the names of the files from the day of `since_ms` onwards, oldest first.
+fn files(folder: &Path, since_ms: u64) -> std::io::Result<Vec<String>> {
+    let first_file_name = file_name_for(since_ms);
+    let mut files: Vec<String> = match std::fs::read_dir(folder) {
+        Ok(entries) => entries
+            .filter_map(|entry| entry.ok()?.file_name().into_string().ok())
+            .filter(|name| name.ends_with(".jsonl") && *name >= first_file_name)
+            .collect(),
+        Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
+        Err(error) => return Err(error),
+    };
+    files.sort_unstable();
+    Ok(files)
+}
+
+fn read_entries(folder: &Path, query: &AccessLogFilter) -> std::io::Result<Vec<AccessLogEntry>> {
+    let mut matching = Vec::new();
+    let mut files = files(folder, query.since_ms)?;
+    files.retain(|name| query.until_ms == 0 || *name <= file_name_for(query.until_ms));
+    for name in files.iter().rev() {
+        let bytes = std::fs::read(folder.join(name))?;
+        let text = String::from_utf8_lossy(&bytes);
+        let entries = text
+            .lines()
+            .rev()
+            .filter_map(|line| serde_json::from_str::<AccessLogEntry>(line).ok());
+        matching.extend(entries.filter(|entry| {
+            (query.name.is_empty() || entry.name == query.name)
+                && (query.inspection == 0
+                    || entry.inspection == query.inspection
+                    || query.digests.contains(&entry.detail))
+                && entry.at_ms >= query.since_ms
+                && (query.until_ms == 0 || entry.at_ms <= query.until_ms)
+        }));
+        if matching.len() >= QUERY_ENTRIES_MAX {
+            break;
         }
-        matching.truncate(QUERY_ENTRIES_MAX);
-        Ok(matching)
     }
+    matching.truncate(QUERY_ENTRIES_MAX);
+    Ok(matching)
 }
 
 #[cfg(test)]
@@ -221,7 +311,7 @@ mod tests {
     }
 
     async fn record(log: &AccessLogStore, entry: AccessLogEntry) {
-        log.record(&entry.name.parse().unwrap(), entry.clone()).await.unwrap();
+        log.record(entry).await.unwrap();
     }
 
     #[tokio::test]
@@ -244,7 +334,6 @@ mod tests {
         ] {
             record(&log, case_entry(day * DAY_MS, name, inspection)).await;
         }
-        record(&log, case_entry(3 * DAY_MS, "node/2", 7)).await;
         let (ana, ben) = (|no| ("person/ana".to_owned(), no), ("person/ben".to_owned(), 7));
         assert_eq!(
             listed(AccessLogFilter::default()).await,
@@ -295,9 +384,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         std::fs::write(folder.path().join("looks"), "a file").unwrap();
         let log = AccessLogStore::new(folder.path(), Blocking::Threads);
-        let result = log
-            .record(&"person/ana".parse().unwrap(), case_entry(1, "person/ana", 7))
-            .await;
+        let result = log.record(case_entry(1, "person/ana", 7)).await;
         assert!(result.unwrap_err().contains("looks"));
     }
 }

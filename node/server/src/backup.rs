@@ -56,7 +56,7 @@ use crate::archive::transfer::is_cold;
 
 /// Name of the manifest file. It is written last, and marks the backup as complete.
 pub const MANIFEST: &str = "manifest";
-/// Subdirectory of the data directory with the cache for incremental backups. Safe to delete.
+/// Subdirectory of the data directory with the cache for incremental backups, and the mirrors of other nodes' access logs.
 const CACHE_DIR: &str = "backup-cache";
 /// The backup format version.
 const FORMAT_VERSION: u32 = 2;

@@ -142,6 +142,14 @@ async fn missing_foreign_and_revoked_certificates_are_refused_with_a_reason() {
     let grant_role = ["access", "grant", "person/eve", "officer", "--reason", "night"];
     assert_denied(&port.run_as("node-2", &grant_role).await, "NOT_PERMITTED");
 
+    // Such a certificate works only for a member, and its reads are logged.
+    port.issue_certificate(&port.path("pki"), "node", "8").await;
+    assert_denied(&port.run_as("node-8", &["hold", "ls"]).await, "NOT_PERMITTED");
+    port.run_as("node-2", &["hold", "ls"]).await.ok_json();
+    port.grant("person/ana", "auditor", &[]).await;
+    let looks = port.access_log("person-ana", &[]).await.to_string();
+    assert!(looks.contains("node/2") && !looks.contains("node/8"), "{looks}");
+
     // The revocation also closes the event stream that was already open.
     let mut error_line = String::new();
     let read_error = stderr.read_line(&mut error_line);
@@ -288,11 +296,24 @@ async fn node_joins_by_token_and_its_removal_logs_the_authenticated_caller() {
     })
     .await;
 
+    port.grant("person/ana", "auditor", &[]).await;
+    let identity = port.path("person-ana.pem");
+    eventually("node 4 serves a read", async || {
+        let read = run(&["hold", "ls", "--identity", &identity, "--endpoint", &address]).await;
+        (read.code == Some(0)).then_some(()).ok_or(read.stderr)
+    })
+    .await;
+    eventually("the others have copied its access log", async || {
+        let days = |node| std::fs::read_dir(port.path(&format!("data-{node}/backup-cache/looks/4")));
+        let has_copy = |node| days(node).is_ok_and(|files| files.count() > 1);
+        (1..=3).all(has_copy).then_some(()).ok_or(String::new())
+    })
+    .await;
+
     // Send the request to a follower, which must forward it to the leader.
     let status = healthy_status(async || port.run_as("person-ana", &["cluster", "status"]).await).await;
     let follower = (1..=3).find(|node| status["leader"] != *node).unwrap();
     let remove = ["cluster", "remove", "4", "--principal", "person/ben"];
-    let identity = port.path("person-ana.pem");
     let args = [
         &remove[..],
         &["--identity", &identity, "--endpoint", &port.addresses[follower - 1]],
@@ -305,6 +326,20 @@ async fn node_joins_by_token_and_its_removal_logs_the_authenticated_caller() {
         events.contains("person/ana") && !events.contains("person/ben"),
         "{events}"
     );
+
+    // Its reads stay on record, and its certificate allows no more.
+    port.issue_certificate(&pki, "node", "4").await;
+    eventually("node 4 is locked out", async || {
+        let read = port.run_as("node-4", &["hold", "ls"]).await;
+        read.stderr.contains("not a member").then_some(()).ok_or(read.stdout)
+    })
+    .await;
+    let log = port.access_log("person-ana", &["--name", "person/ana"]).await;
+    assert!(
+        log["looks"].as_array().unwrap().iter().any(|look| look["node"] == 4),
+        "{log}"
+    );
+    assert_eq!(log["copies"][0]["node"], 4, "{log}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

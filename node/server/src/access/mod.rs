@@ -18,6 +18,7 @@
 mod first_admin;
 mod guard;
 mod handshake;
+mod members;
 pub mod methods;
 mod monitor;
 mod rate_limit;
@@ -158,6 +159,14 @@ impl Caller {
         }
     }
 
+    /// Returns the name that the caller has proved, also if it is a node's.
+    pub(crate) fn proved_name(&self) -> Option<&Name> {
+        match &self.proof {
+            Authentication::Proved(name) => Some(name),
+            _ => None,
+        }
+    }
+
     /// Returns the principal to record in the log. An authenticated name overrides `claimed`. If a node forwarded the
     /// call, `claimed` is used as is, because that node has authenticated it. Otherwise `claimed` gets a prefix if it
     /// could be mistaken for an authenticated name.
@@ -291,7 +300,7 @@ impl Access {
                 (Some(_), None) if path.starts_with(RAFT_PREFIX) => {
                     Err(denied("the call does not identify the calling node"))
                 }
-                (Some(_), _) => Ok(()),
+                (Some(node), _) => members::check(&self.consensus, node, path),
                 (None, _) => Err(denied("only cluster nodes may call this method")),
             },
             Authentication::Proved(name) => self.authorize_method(name, path),
@@ -319,6 +328,9 @@ impl Access {
     }
 
     fn authorize_method(&self, name: &Name, path: &str) -> Result<(), Status> {
+        if let Some(node) = name.node() {
+            members::check(&self.consensus, node, path)?;
+        }
         if let Some(checked) = methods::check_certificate_name(path, Some(name)) {
             return checked.map_err(|reason| denied(&reason));
         }
@@ -444,7 +456,7 @@ impl Access {
 
     /// Resolves with an error status once the caller's session ends or the caller is no longer authorized for `path`.
     pub(crate) async fn until_unauthorized(self, caller: Caller, path: &'static str) -> Status {
-        let Some(name) = caller.authenticated_name() else {
+        let Some(name) = caller.proved_name() else {
             return std::future::pending().await;
         };
         loop {

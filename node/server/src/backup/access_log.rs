@@ -1,17 +1,17 @@
-//! Backs up and restores access logs. Each node has its own log, but operators might back up just one node, so that
-//! node mirrors the others' logs. A restore merges them all.
+//! Backs up and restores access logs. Each node has its own log, and mirrors the others'. A backup updates those mirrors
+//! and includes them. A restore merges them all.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use portcullis_consensus::{Disk as _, StdDisk};
 use portcullis_domain::id::NodeId;
 
-use super::{CACHE_DIR, RunningNodes, create_private_dir, list_dir, read_or_empty};
-use crate::access_log::{AccessLogEntry, file_name_for};
+use super::{RunningNodes, create_private_dir, list_dir, read_or_empty};
+use crate::access_log::{AccessLogEntry, MIRRORS_DIR, extend_mirror, file_name_for, mirror_directory};
 
-/// Name of the access log subdirectory in a data directory, a backup and the cache.
+/// Name of the access log subdirectory in a data directory and a backup.
 pub(super) const DIRECTORY: &str = "looks";
 /// The extension of a file of damaged lines.
 const DAMAGED_EXTENSION: &str = "damaged";
@@ -45,7 +45,7 @@ fn entry_time_ms(line: &str) -> Option<u64> {
 
 /// Lists the node's own daily files and those mirrored from other nodes.
 pub(super) fn all_day_files(data_dir: &Path, local_node: NodeId) -> anyhow::Result<Vec<DayFile>> {
-    let mirrors = data_dir.join(CACHE_DIR).join(DIRECTORY);
+    let mirrors = data_dir.join(MIRRORS_DIR);
     let others = list_dir(&mirrors)?
         .into_iter()
         .filter_map(|node| Some((NodeId(node.parse().ok()?), mirrors.join(node))));
@@ -101,7 +101,7 @@ pub(super) fn copy(from: &Path, local_node: NodeId, to: &Path) -> anyhow::Result
 pub(super) async fn mirror(data_dir: &Path, local_node: NodeId, nodes: &dyn RunningNodes) -> anyhow::Result<()> {
     let now_ms = u64::try_from(jiff::Timestamp::now().as_millisecond()).unwrap_or(0);
     for node in nodes.responding().await.into_iter().filter(|node| *node != local_node) {
-        let directory = data_dir.join(CACHE_DIR).join(DIRECTORY).join(node.0.to_string());
+        let directory = mirror_directory(data_dir, node);
         // Resume from the newest mirrored entry that is not dated in the future. Resuming from a future date, written
         // while the node's clock was ahead, would skip the entries written since.
         let last_day = list_day_files(&directory)?
@@ -115,18 +115,9 @@ pub(super) async fn mirror(data_dir: &Path, local_node: NodeId, nodes: &dyn Runn
             .lines()
             .filter_map(entry_time_ms)
             .rfind(|at| *at <= now_ms);
-        let mut by_day = BTreeMap::<String, Vec<u8>>::new();
-        for entry in nodes
-            .access_log(node, last_ms.unwrap_or(0).saturating_sub(OVERLAP_MS))
-            .await
-        {
-            let lines = by_day.entry(file_name_for(entry.at_ms)).or_default();
-            serde_json::to_writer(&mut *lines, &entry)?;
-            lines.push(b'\n');
-        }
-        by_day
-            .iter()
-            .try_for_each(|(day, lines)| merge_lines(&directory, day, lines))?;
+        let since_ms = last_ms.unwrap_or(0).saturating_sub(OVERLAP_MS);
+        extend_mirror(&directory, &nodes.access_log(node, since_ms).await)
+            .with_context(|| format!("writing to {}", directory.display()))?;
     }
     Ok(())
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use portcullis_domain::access::{NameKind, Role};
-use portcullis_domain::id::InspectionNo;
+use portcullis_domain::id::{InspectionNo, NodeId};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::store_fault::{StoreCondition, StoreKind};
 use portcullis_proto::v1 as pb;
@@ -45,7 +45,8 @@ impl AccessRecorder {
         detail: String,
     ) -> Result<(), Status> {
         let Some(name) = caller.authenticated_name() else {
-            return Ok(());
+            // A backup reads in bulk with its node's certificate.
+            return self.record_routine_access(caller, resource, inspection, detail).await;
         };
         // Expected reads do not count towards the bulk-read alarm: a terminal's software reads every case, and the
         // console's queue page polls the pending approvals while it is open.
@@ -76,7 +77,7 @@ impl AccessRecorder {
         inspection: u64,
         detail: String,
     ) -> Result<(), Status> {
-        let Some(name) = caller.authenticated_name() else {
+        let Some(name) = caller.proved_name() else {
             return Ok(());
         };
         let access = AccessLogEntry {
@@ -86,7 +87,7 @@ impl AccessRecorder {
             inspection,
             detail,
         };
-        self.store.record(name, access).await.map_err(|why| {
+        self.store.record(access).await.map_err(|why| {
             tracing::error!(why, "cannot write the access log, so the read is refused");
             self.core
                 .heartbeats
@@ -117,60 +118,106 @@ impl AccessRecorder {
         })
     }
 
-    /// Lists the matching access log records, which the API calls looks, newest first. The response's `silent` field
-    /// lists the nodes that did not respond.
+    /// Lists the matching access log records, which the API calls looks, newest first. Those of former members, and of
+    /// members that do not respond, come from this node's copies.
     pub(super) async fn list(&self, request: pb::ListLooksRequest) -> Result<pb::ListLooksResponse, Status> {
-        let local_node = self.core.config.node.id.0;
-        let query = AccessLogFilter {
+        let filter = AccessLogFilter {
             name: request.name.clone(),
             inspection: request.inspection,
             since_ms: request.since_ms,
             until_ms: request.until_ms,
             digests: self.evidence_digests(InspectionNo(request.inspection)).await?,
         };
-        let local_records = self.store.list(query).await.map_err(|error| status::internal(&error))?;
-        let local_records = local_records.into_iter().map(|access| pb::Look {
-            at_ms: access.at_ms,
-            name: access.name,
-            what: access.what,
-            inspection: access.inspection,
-            detail: access.detail,
-            node: local_node,
-        });
-        let mut response = pb::ListLooksResponse {
-            looks: local_records.collect(),
-            silent: Vec::new(),
-        };
-        let is_local_only = request.here;
-        if is_local_only {
+        let mut response = pb::ListLooksResponse::default();
+        if request.here && request.copy_of != 0 {
+            self.add_copy(NodeId(request.copy_of), &filter, &mut response).await?;
             return Ok(response);
         }
-        let others = self
-            .core
-            .consensus
-            .members()
-            .into_iter()
-            .filter(|(node, _)| *node != local_node);
-        let peer_requests = others.map(|(node, member)| {
-            let channel = (self.core.connector)(&member.address, Some(node));
-            let mut request = Request::new(pb::ListLooksRequest {
-                here: true,
-                ..request.clone()
-            });
-            request.set_timeout(PEER_TIMEOUT);
-            async move {
-                let mut client = AccessServiceClient::new(channel).max_decoding_message_size(MAX_RESPONSE_BYTES);
-                let reply = tokio::time::timeout(PEER_TIMEOUT, client.list_looks(request)).await;
-                (node, reply.ok().and_then(Result::ok))
-            }
-        });
-        for (node, reply) in join_all(peer_requests).await {
+        let own = self.store.list(filter.clone()).await;
+        response.looks = to_looks(own, self.core.config.node.id)?;
+        if request.here {
+            return Ok(response);
+        }
+        let own_entries = pb::ListLooksRequest {
+            here: true,
+            copy_of: 0,
+            ..request
+        };
+        let members = self.other_members();
+        let replies = members
+            .iter()
+            .map(|(node, address)| self.ask(*node, address, own_entries.clone()));
+        for ((node, _), reply) in members.iter().zip(join_all(replies).await) {
             match reply {
-                Some(reply) => response.looks.extend(reply.into_inner().looks),
-                None => response.silent.push(node),
+                Some(reply) => response.looks.extend(reply.looks),
+                None => response.silent.push(node.0),
             }
+        }
+        let silent = Vec::from_iter(response.silent.iter().copied().map(NodeId));
+        for node in silent.into_iter().chain(self.former_members()) {
+            self.add_copy(node, &filter, &mut response).await?;
         }
         response.looks.sort_by_key(|access| std::cmp::Reverse(access.at_ms));
         Ok(response)
     }
+
+    async fn add_copy(
+        &self,
+        node: NodeId,
+        filter: &AccessLogFilter,
+        response: &mut pb::ListLooksResponse,
+    ) -> Result<(), Status> {
+        let until_ms = self.store.copy_progress(node).await.until_ms;
+        response.copies.push(pb::LookCopy { node: node.0, until_ms });
+        let entries = self.store.list_copy(node, filter.clone()).await;
+        response.looks.extend(to_looks(entries, node)?);
+        Ok(())
+    }
+
+    /// Returns each other member with its address.
+    pub(super) fn other_members(&self) -> Vec<(NodeId, String)> {
+        let members = self.core.consensus.members().into_iter();
+        let members = members.map(|(node, member)| (NodeId(node), member.address));
+        members.filter(|(node, _)| *node != self.core.config.node.id).collect()
+    }
+
+    pub(super) fn former_members(&self) -> Vec<NodeId> {
+        let members = self.core.consensus.members();
+        self.core.consensus.with_ledger(|ledger| {
+            let removed = ledger
+                .roster()
+                .filter(|(_, enrolment)| enrolment.removed)
+                .map(|(node, _)| node);
+            removed
+                .filter(|node| !members.contains_key(&node.0) && *node != self.core.config.node.id)
+                .collect()
+        })
+    }
+
+    /// Returns another node's response, or `None` if it gives none in time.
+    pub(super) async fn ask(
+        &self,
+        node: NodeId,
+        address: &str,
+        request: pb::ListLooksRequest,
+    ) -> Option<pb::ListLooksResponse> {
+        let channel = (self.core.connector)(address, Some(node.0));
+        let mut client = AccessServiceClient::new(channel).max_decoding_message_size(MAX_RESPONSE_BYTES);
+        let mut request = Request::new(request);
+        request.set_timeout(PEER_TIMEOUT);
+        let reply = tokio::time::timeout(PEER_TIMEOUT, client.list_looks(request)).await;
+        Some(reply.ok()?.ok()?.into_inner())
+    }
+}
+
+fn to_looks(entries: Result<Vec<AccessLogEntry>, String>, node: NodeId) -> Result<Vec<pb::Look>, Status> {
+    let entries = entries.map_err(|error| status::internal(&error))?.into_iter();
+    Ok(Vec::from_iter(entries.map(|entry| pb::Look {
+        at_ms: entry.at_ms,
+        name: entry.name,
+        what: entry.what,
+        inspection: entry.inspection,
+        detail: entry.detail,
+        node: node.0,
+    })))
 }

@@ -3,6 +3,7 @@
 
 mod access;
 mod access_log;
+mod access_log_copies;
 mod alarms;
 mod attach;
 mod audit;
@@ -273,11 +274,22 @@ impl GrpcServices {
             archive: deps.archive.clone(),
             reader_permits: Arc::new(Semaphore::new(readings::MAX_READERS)),
         });
+        let recorder = Arc::new(access_log::AccessRecorder {
+            core: core(),
+            store: deps.looks,
+        });
+        // Only callers with a certificate or a session are recorded.
+        if deps.identity.is_some() && deps.disk.is_real() {
+            supervise!(
+                heartbeats.tasks(),
+                "access-log-copies",
+                stop,
+                [recorder],
+                recorder.copy_until_stopped(stop)
+            );
+        }
         Self {
-            access_log: Component::new(access_log::AccessRecorder {
-                core: core(),
-                store: deps.looks,
-            }),
+            access_log: Component::new(recorder),
             authenticator: Component::new(users::Authenticator::new(core(), deps.logins.clone())),
             checkpoints: Component::new(checkpoints::Checkpoints::start(core())),
             devices: Component::new(attach::Devices {

@@ -36,22 +36,36 @@ pub(crate) async fn list(cluster: &Cluster, output: &mut Output, args: &AccessLo
         until_ms: 0,
         // Query all nodes, not only the responding one.
         here: false,
+        copy_of: 0,
     };
     let response = cluster.call(&request).await?;
     output.print_document(
         || to_json("ListLooksResponse", &response),
         |layout| render(&response.looks, layout),
     )?;
-    let unresponsive_nodes = &response.silent;
-    if unresponsive_nodes.is_empty() {
-        return Ok(Exit::Ok);
+    for copy in &response.copies {
+        let state = if response.silent.contains(&copy.node) {
+            "did not respond"
+        } else {
+            "was removed"
+        };
+        print_stderr(match copy.until_ms {
+            0 => format!(
+                "node {} {state}; its access records may be missing from this list",
+                copy.node
+            ),
+            until_ms => format!(
+                "node {} {state}; any of its access records after {} are missing from this list",
+                copy.node,
+                time::format_date_time(until_ms)
+            ),
+        });
     }
-    let unreachable: Vec<_> = unresponsive_nodes.iter().map(|node| format!("node {node}")).collect();
-    print_stderr(format!(
-        "{} did not respond; its access records are missing from this list",
-        unreachable.join(", ")
-    ));
-    Ok(Exit::Degraded)
+    Ok(if response.silent.is_empty() {
+        Exit::Ok
+    } else {
+        Exit::Degraded
+    })
 }
 
 fn render(entries: &[v1::Look], layout: Layout) -> String {

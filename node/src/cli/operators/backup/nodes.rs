@@ -144,13 +144,7 @@ async fn fetch_access_log(cluster: &Cluster, node: NodeId, since_ms: u64) -> any
             .map_err(|error| anyhow::anyhow!("{}", error.status.message()))?
             .looks;
         let next_until_ms = page.get(QUERY_ENTRIES_MAX - 1).map(|oldest| oldest.at_ms);
-        entries.extend(page.into_iter().map(|entry| AccessLogEntry {
-            at_ms: entry.at_ms,
-            name: entry.name,
-            what: entry.what,
-            inspection: entry.inspection,
-            detail: entry.detail,
-        }));
+        entries.extend(page.into_iter().map(AccessLogEntry::from));
         let Some(next_until_ms) = next_until_ms else {
             return Ok(entries);
         };
