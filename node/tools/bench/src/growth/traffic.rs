@@ -187,12 +187,17 @@ impl<'a> Traffic<'a> {
         Ok(())
     }
 
-    /// Releases, as an officer, every container that its documents or its scan have stopped.
+    /// Releases, as one or two officers, every container that its documents or its scan have stopped.
     async fn release_stopped(&self) -> anyhow::Result<()> {
         self.wait_until_selected().await?;
+        let mut previous = None;
         while let Some(case) = self.first_at(&[pb::Stage::UnderReview, pb::Stage::Held]).await? {
+            let mut context = demo_context(&format!("release-{}", rand::random::<u64>()));
+            if previous.replace(case.number) == Some(case.number) {
+                "second-officer".clone_into(&mut context.principal);
+            }
             let request = pb::AdjudicateRequest {
-                context: Some(demo_context(&format!("release-{}", rand::random::<u64>()))),
+                context: Some(context),
                 inspection: case.number,
                 ruling: pb::Ruling::Release.into(),
                 reason: "benchmark".to_owned(),
