@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A gate that fails closed. Reads one container number a line, and prints OPEN or CLOSED with the instruction.
+"""A road gate that fails closed. Reads a truck's container numbers, separated by commas, and prints OPEN or CLOSED.
 
     pip install grpcio grpcio-tools
     python3 -m grpc_tools.protoc -I . --python_out=. --pyi_out=. --grpc_python_out=. terminal.proto
@@ -38,6 +38,8 @@ class Gate:
             if time.monotonic() >= self.fresh_until:
                 return "CLOSED NO_RECENT_HEARTBEAT"
             found = self.instructions.get(container, Instruction(action=Instruction.ACTION_UNKNOWN_CONTAINER))
+        if found.way_out == Instruction.WAY_OUT_SEA:
+            return "CLOSED WAY_OUT_SEA"
         barrier = "OPEN" if found.action == Instruction.ACTION_LEAVE else "CLOSED"
         lane = f" {found.lane}" if found.HasField("lane") else ""
         return f"{barrier} {ACTION_NAMES.get(found.action, 'ACTION_WAIT')}{lane}"
@@ -98,7 +100,8 @@ def main() -> None:
     gate, tls = Gate(), None if pem is None else grpc.ssl_channel_credentials(pem, pem, pem)
     threading.Thread(target=gate.follow, args=(args.nodes, args.terminal, tls), daemon=True).start()
     for line in sys.stdin:
-        print(gate.decide(re.sub(r"[\s/-]", "", line).upper()), flush=True)
+        answers = [gate.decide(number) for number in re.sub(r"[\s/-]", "", line).upper().split(",")]
+        print(next((answer for answer in answers if answer.startswith("CLOSED")), answers[0]), flush=True)
 
 
 if __name__ == "__main__":

@@ -140,7 +140,7 @@ async fn rejected_and_late_documents_raise_alarms_but_test_messages_do_not() {
     );
     week.wait_for_alarm("refused:T1").await;
     week.send(&T1, &gate_move(36, "G2", truncated)).await;
-    week.wait_for_alarm(&format!("late:{truncated}")).await;
+    week.wait_for_alarm(&format!("exit:{truncated}")).await;
 
     submit_document(
         &week,

@@ -12,6 +12,7 @@ use crate::support::{CommandOutput, eventually, portcullis_process};
 use crate::tls_cluster::{TestSeaport, run};
 
 const ANA: &str = "person-ana";
+const BEN: &str = "person-ben";
 const OFFICER: &str = "person-ben";
 const CONTAINER: &str = "MSKU1234565";
 
@@ -454,7 +455,7 @@ async fn three_scanners_feed_one_decision_and_the_terminal_gets_each_instruction
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: scanners"]
-async fn licence_plate_matches_a_weighing_to_its_truck_and_is_not_logged() {
+async fn licence_plate_matches_a_weighing_to_its_truck_and_is_screened_but_not_logged() {
     let (port, _) = port_with_scanner().await;
     let now = time::now();
     let [first, second] = [now - 9_000, now - 8_000].map(time::format_rfc3339);
@@ -494,6 +495,21 @@ async fn licence_plate_matches_a_weighing_to_its_truck_and_is_not_logged() {
         .to_uppercase();
     assert!(events.contains("RECORD_RECEIVED") && !events.contains("HHCD") && !events.contains("HH-CD"));
     verify_audit_packs(&port).await;
+
+    port.grant("person/ben", "analyst", &[]).await;
+    let announce = format!("announce --equipment {CONTAINER} --goods tea --terminal T1");
+    port.grant("person/ben", "operator", &[]).await;
+    run_as(&port, BEN, &announce).await.ok_json();
+    let list = port.path("plates.csv");
+    fs::write(&list, "Name\nHH-CD 456\n").unwrap();
+    run_as(&port, BEN, &format!("watchlist import plates {list}"))
+        .await
+        .ok_json();
+    crate::support::eventually("the plate is a hit", async || {
+        let hits = run_as(&port, BEN, &format!("watchlist hits {CONTAINER}")).await.stdout;
+        hits.contains("vehicle").then_some(()).ok_or(hits)
+    })
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

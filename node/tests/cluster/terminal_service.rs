@@ -7,7 +7,7 @@ use portcullis_client::identity::{Credentials, connect_as};
 use portcullis_config::policy_to_toml;
 use portcullis_domain::policy::{Policy, SelectionPolicy};
 use portcullis_proto::v1 as pb;
-use portcullis_proto::v1::container_instruction::Action;
+use portcullis_proto::v1::container_instruction::{Action, WayOut};
 use portcullis_proto::v1::terminal_service_client::TerminalServiceClient;
 use tokio::time::timeout;
 use tonic::transport::Channel;
@@ -226,6 +226,59 @@ async fn a_terminal_follows_only_its_own_containers_and_resumes_on_another_node(
     )
     .await;
     assert_eq!(resumed.end().await, Code::PermissionDenied);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: screening"]
+async fn a_gate_that_asks_never_releases_a_newly_listed_container_and_knows_the_way_out() {
+    let port = launch().await;
+    port.grant("person/ben", "analyst", &[]).await;
+    let mut client = connect(&port, 1).await;
+    let mut watch = Watch::open(&mut client, "", "").await.unwrap();
+    for container in [HELD, UNTOUCHED] {
+        client.announce_container(announcement(container)).await.unwrap();
+        watch.wait_for(container, Action::Leave).await;
+    }
+    let others = String::from_iter((0..20_000).map(|number| format!("Brellik Marine {number},\n")));
+    let file = port.path("local.csv");
+    std::fs::write(&file, format!("Name,Container\n,{HELD}\n{others}")).unwrap();
+    run_as(&port, "person-ben", &format!("watchlist import local {file}")).await;
+    assert_ne!(get(&mut client, HELD).await.unwrap().action(), Action::Leave);
+    watch.wait_for(HELD, Action::GoToLane).await;
+    assert_eq!(watch.received[UNTOUCHED].action(), Action::Leave);
+    assert_eq!(watch.received[UNTOUCHED].way_out(), WayOut::Any);
+
+    let manifest = format!(
+        "UNH+1+CUSCAR:D:95B:UN'BGM+85+M1+9'EQD+CN+{MOVED}+45G1:102:5++6+5'CNI+1+EXLU1234567'GID+1+20:PX'\
+         FTX+AAA+++Tea'MEA+AAE+G+KGM:12000'SGP+{MOVED}+20'UNT+9+1'"
+    );
+    let file = port.path("transhipment.edi");
+    std::fs::write(&file, &manifest).unwrap();
+    run_as(
+        &port,
+        "system-tos-1",
+        &format!("announce --declaration {file} --terminal T1"),
+    )
+    .await;
+    watch.wait_for(MOVED, Action::Leave).await;
+    assert_eq!(watch.received[MOVED].way_out(), WayOut::Sea);
+
+    // A copy that is cut off makes the container wait, unlike an unsupported message. The same whole file ends the wait.
+    let unsupported = format!("UNH+1+VERMAS:D:16A:UN'BGM+749+V1+9'EQD+CN+{MOVED}'UNT+4+1'");
+    let cut_off = &manifest[..manifest.len() - 30];
+    for (content, expected) in [
+        (unsupported.as_str(), Action::Leave),
+        (cut_off, Action::Wait),
+        (&manifest, Action::Leave),
+    ] {
+        std::fs::write(&file, content).unwrap();
+        port.run_as(
+            "system-tos-1",
+            &["announce", "--declaration", &file, "--terminal", "T1"],
+        )
+        .await;
+        assert_eq!(get(&mut client, MOVED).await.unwrap().action(), expected, "{content}");
+    }
 }
 
 /// Takes a container from its document to its exit.

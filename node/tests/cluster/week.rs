@@ -191,8 +191,8 @@ async fn gate_out_at_another_terminal_does_not_prevent_a_hold(week: &WeekFixture
     week.deliver(&T2, &gate_move(36, "G2", FISH)).await;
     week.wait_for_alarm(&format!("exit:{FISH}")).await;
     let hold = format!("hold place {FISH} --agency food-safety --reason {TIP}");
-    week.wait_for_may_leave(&T1, FISH, false).await;
     week.run_ok(FOOD_SAFETY[0], &hold).await;
+    week.wait_for_may_leave(&T1, FISH, false).await;
     week.run_ok(OFFICER, &format!("alarm ack exit:{FISH} --reason mistyped"))
         .await;
     week.wait_for_status(&T1, &[FISH], DETAINED).await;

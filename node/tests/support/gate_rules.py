@@ -26,6 +26,8 @@ assert after(heartbeat(MAX_AGE_S + 1)) == STALE, "delayed on its way"
 assert after(heartbeat()) == "OPEN ACTION_LEAVE"
 assert after(snapshot) == STALE, "a snapshot in mid-stream"
 assert after(heartbeat()) == "OPEN ACTION_LEAVE"
+by_sea = pb.ContainerInstruction(equipment_id="A", action="ACTION_LEAVE", way_out="WAY_OUT_SEA")
+assert after(pb.WatchInstructionsResponse(instructions=[by_sea])) == "CLOSED WAY_OUT_SEA"
 action_99 = pb.ContainerInstruction.FromString(b"\x0a\x01A\x10\x63")
 assert after(pb.WatchInstructionsResponse(instructions=[action_99])) == "CLOSED ACTION_WAIT"
 gate.apply(pb.WatchInstructionsResponse(reset=True))

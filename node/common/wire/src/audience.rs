@@ -4,6 +4,7 @@
 use portcullis_domain::access::Role;
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::event::{Event, Subjects, events_in};
+use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::inspection::{Inspection, Stage};
 
 /// A synthetic event kind for changes to a container's clearance, that is, whether it may leave. In a filter, it
@@ -44,6 +45,15 @@ pub enum Disclosure {
     Withheld,
 }
 
+/// Returns whether a finding on a visit would tell a terminal why customs stops the container.
+pub(crate) fn is_for_customs_only(finding: &Finding) -> bool {
+    use FindingCode::{InputAwaited, InputOverdue, InputReceived, ReleaseInDoubt};
+    matches!(
+        finding.code,
+        ReleaseInDoubt | InputAwaited | InputOverdue | InputReceived
+    ) || finding.marks_odd_load()
+}
+
 impl Audience {
     /// The roles that may see why containers are selected.
     pub const CUSTOMS_ROLES: &'static [Role] = &[
@@ -79,9 +89,7 @@ impl Audience {
         match event {
             _ if self == Self::Customs => Disclosure::Whole,
             E::Disputed { findings, .. } | E::AnnouncedAgain { findings, .. }
-                if findings.iter().any(|finding| {
-                    finding.code == portcullis_domain::finding::FindingCode::ReleaseInDoubt || finding.marks_odd_load()
-                }) =>
+                if findings.iter().any(is_for_customs_only) =>
             {
                 event
                     .clearance_change()
@@ -332,7 +340,6 @@ mod tests {
 
     #[test]
     fn logistics_does_not_learn_that_a_load_looks_odd() {
-        use portcullis_domain::finding::{Finding, FindingCode};
         let detail = portcullis_domain::detail!("shipment-odd-load", others = 2_u32, total = 3_u32);
         let event = Event::AnnouncedAgain {
             inspection: portcullis_domain::id::InspectionNo(9),

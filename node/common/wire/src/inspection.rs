@@ -150,8 +150,7 @@ pub fn encode_inspection_for(
     let (custom, built_in): (BTreeSet<_>, BTreeSet<_>) = required.partition(|item| item.custom_name().is_some());
     let is_visible = |finding: &&Finding| match finding.code {
         FindingCode::HiddenInExercise => false,
-        FindingCode::ReleaseInDoubt => audience == Audience::Customs,
-        _ if finding.marks_odd_load() => audience == Audience::Customs,
+        _ if crate::audience::is_for_customs_only(finding) => audience == Audience::Customs,
         FindingCode::Simulated => exercise.is_some(),
         _ => true,
     };

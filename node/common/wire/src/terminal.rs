@@ -5,10 +5,10 @@ use portcullis_domain::command::ExternalCommand;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::{InspectionNo, Timestamp};
 use portcullis_domain::inspection::{Inspection, Stage};
-use portcullis_domain::instruction::Instruction;
+use portcullis_domain::instruction::{Instruction, WayOut};
 use portcullis_domain::ledger::Ledger;
 use portcullis_proto::v1 as pb;
-use portcullis_proto::v1::container_instruction::Action;
+use portcullis_proto::v1::container_instruction::{self, Action};
 
 use crate::invalid::InvalidField;
 
@@ -38,6 +38,11 @@ pub fn encode_container_instruction(
     let unused_permit = ledger
         .usable_permit(case, now)
         .filter(|permit| permit.left_at.is_none());
+    let way_out = match (action == Action::Leave).then(|| ledger.way_out(case)) {
+        None => container_instruction::WayOut::Unspecified,
+        Some(WayOut::Any) => container_instruction::WayOut::Any,
+        Some(WayOut::Sea) => container_instruction::WayOut::Sea,
+    };
     Some(pb::ContainerInstruction {
         equipment_id: case.equipment.to_string(),
         action: action.into(),
@@ -45,6 +50,7 @@ pub fn encode_container_instruction(
         terminal: case.terminal.to_string(),
         inspection: case.no.0,
         permitted_move_to: unused_permit.map_or_else(String::new, |permit| permit.destination.to_string()),
+        way_out: way_out.into(),
     })
 }
 

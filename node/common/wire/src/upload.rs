@@ -159,7 +159,7 @@ pub fn decode_gate_out(
         request: invalid::parse("context.request_id", &format!("exit-{digest:.32}"))?,
         ..context.clone()
     };
-    let gate = String::new();
+    let gate = portcullis_domain::instruction::ROAD_GATE.to_owned();
     Ok(is_unchanged.then(|| context.command(ExternalBody::RecordExit { equipment, gate })))
 }
 

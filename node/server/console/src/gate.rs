@@ -201,7 +201,7 @@ fn resolution_link(frame: &Frame, case: &pb::Inspection, kind: &str) -> Option<(
         "seizure" if can_decide => ("#decide".to_owned(), say!("action-reverse")),
         "find" | "radiation" | "nqr_alarm" | "unreleased_exit" | "contradiction" | "unread_text" | "document_check"
         | "unscreened" | "suspicious_image" | "unreadable_image" | "missing_evidence" | "house_bills" | "decision"
-        | "doubt" | "opaque_load"
+        | "doubt" | "opaque_load" | "awaited_input"
             if can_decide && matches!(case.stage(), pb::Stage::UnderReview | pb::Stage::Held) =>
         {
             ("#decide".to_owned(), say!("decide"))

@@ -27,6 +27,8 @@ use crate::frame::{Frame, RETURN_COOKIE, View, html_document, language_switcher}
 use crate::language::{phrase, say};
 
 const EXIT_METHOD: &str = "TerminalService/ReportExit";
+/// The name of the gate, by which the cluster knows that an exit is by road.
+const ROAD_GATE: &str = "road";
 
 pub(crate) fn routes() -> Router<Backend> {
     Router::new()
@@ -102,6 +104,7 @@ async fn record_exit(
     let request = pb::ReportExitRequest {
         context,
         equipment_id: answer.container.clone(),
+        gate: ROAD_GATE.to_owned(),
         ..Default::default()
     };
     let exit = TerminalServiceClient::new(api).report_exit(request).await;

@@ -41,6 +41,18 @@ impl PersonalData {
         self.find_parties(case, false).await.map(|(parties, _)| parties)
     }
 
+    /// Returns the licence plates among the records `names`, except erased and missing ones.
+    pub(crate) async fn plates(&self, names: Vec<Digest>) -> Result<BTreeSet<String>, Status> {
+        if names.is_empty() {
+            return Ok(BTreeSet::new());
+        }
+        let records = self.get_records(names).await?.0.into_iter().filter_map(Lookup::found);
+        let plates = records.filter(|record| record.kind() == Kind::Party(PartyRole::Vehicle));
+        Ok(plates
+            .map(|plate| String::from_utf8_lossy(&plate.into_content()).into_owned())
+            .collect())
+    }
+
     /// Returns the parties of an inspection, followed by its collectors: the haulier, driver and vehicle that pick up
     /// the container.
     pub(crate) async fn parties_and_collectors(&self, case: &Inspection) -> Result<Vec<NamedParty>, Status> {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use futures::future::join_all;
 use portcullis_domain::equipment::EquipmentId;
-use portcullis_domain::id::{InspectionNo, ListName};
+use portcullis_domain::id::{Digest, InspectionNo, ListName};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::manifest::{Manifest, PartyRole, Personal};
 use portcullis_domain::routing::{Routing, references_in, search_key};
@@ -76,6 +76,16 @@ pub(super) async fn gather(
             Lookup::Missing => problems.failed = true,
         }
     }
+    // A plate that has expired or cannot be read stops nothing, because many lanes read none.
+    let mut plate_problems = StoreProblems::default();
+    let plates = plate_problems.track(personal.plates(scanned_names(case))).await;
+    problems.slow |= plate_problems.slow;
+    values.extend(
+        plates
+            .iter()
+            .flatten()
+            .map(|plate| DeclaredValue::party(PartyRole::Vehicle, plate)),
+    );
     let mut found = Vec::new();
     for (list, state) in lists {
         let ListState::Ready(indexed) = state else {
@@ -93,6 +103,12 @@ pub(super) async fn gather(
     problems.failed |= gathered.has_erased_name;
     gathered.problems = problems;
     gathered
+}
+
+/// Returns the records of the plates and staff names in the scans that show the container.
+pub(super) fn scanned_names(case: &Inspection) -> Vec<Digest> {
+    let own = case.scans.iter().filter(|item| !item.detached);
+    own.flat_map(|item| &item.scan.names).copied().collect()
 }
 
 /// Returns the party whose history counts.

@@ -6,6 +6,7 @@ mod alarms;
 mod collectors;
 mod departures;
 mod draw_key;
+mod gate_answers;
 mod held_bills;
 mod hits;
 mod indicators;
@@ -27,6 +28,7 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::draw_key::prepare_draw_key;
+pub(crate) use self::gate_answers::recent_lists;
 pub(crate) use self::hits::{HitRecord, MatchedEntry};
 pub(crate) use self::lists::{ListState, WatchListFiles, WatchListIndexes};
 pub(crate) use self::routine_text::routine_text_hits;

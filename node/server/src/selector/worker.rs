@@ -24,7 +24,7 @@ use tokio::time::{Instant, MissedTickBehavior};
 
 use super::draw_key::LoadedKey;
 use super::indicators::ranking_policy;
-use super::inputs::{GatheredInputs, gather};
+use super::inputs::{GatheredInputs, gather, scanned_names};
 use super::queue::{Class, Queue};
 use super::{ListState, Selector, held_bills};
 use crate::tasks;
@@ -46,7 +46,7 @@ const OVERDUE_RETRY_INTERVAL: Duration = Duration::from_secs(60);
 /// for the list's index.
 const NEW_LIST_GRACE_MS: u64 = 5 * 60 * 1000;
 /// Period after a list's import by which all open inspections are assumed to have been screened against it.
-const RESCREENING_MAX_MS: u64 = 60 * 60 * 1000;
+pub(super) const RESCREENING_MAX_MS: u64 = 60 * 60 * 1000;
 
 /// The selection inputs shared by all inspections. Any change triggers a recheck of every open inspection.
 #[derive(Default, PartialEq)]
@@ -79,8 +79,8 @@ struct Worker<'a> {
     /// discarded.
     generation: u64,
     queue: Queue,
-    /// The documents and the routing of each inspection that were screened against `lists`.
-    screened: BTreeMap<InspectionNo, (Vec<PackedManifest>, Routing)>,
+    /// The documents, the routing and the names in the scans of each inspection that were screened against `lists`.
+    screened: BTreeMap<InspectionNo, (Vec<PackedManifest>, Routing, Vec<Digest>)>,
     /// The time at which each inspection's inputs first became unreadable.
     failing_since: BTreeMap<InspectionNo, Instant>,
     /// Inspections whose last attempt was delayed by a slow store. Used to raise an alarm.
@@ -236,10 +236,9 @@ impl Worker<'_> {
                 started,
                 gathered: GatheredInputs::default(),
             };
-            let screened = self
-                .screened
-                .get(&no)
-                .is_some_and(|known| case.documents().eq(&known.0) && known.1 == case.routing());
+            let screened = self.screened.get(&no).is_some_and(|known| {
+                case.documents().eq(&known.0) && known.1 == case.routing() && known.2 == scanned_names(case)
+            });
             let lists = if screened {
                 Arc::default()
             } else {
@@ -378,8 +377,8 @@ impl Worker<'_> {
         {
             inputs.proof = self.key.borrow().as_ref().map(|(_, secret)| secret.prove(&input));
         }
-        // A container may be released on its documents alone only once every list is indexed. All inspections are
-        // requeued at that point.
+        // A container may be released on its documents alone only once the current version of every list is indexed. All
+        // inspections are requeued at that point.
         let is_release = |event| {
             matches!(
                 event,
@@ -396,7 +395,7 @@ impl Worker<'_> {
                 .filter(|record| ledger.now().millis_since(record.at) > NEW_LIST_GRACE_MS);
             old.any(|record| self.lists.iter().all(|(list, _)| list.name != record.list.name))
         };
-        let lacks_list = awaiting && self.lists.len() < self.criteria.lists.len();
+        let lacks_list = awaiting && !self.lists.iter().map(|(list, _)| list).eq(&self.criteria.lists);
         if lacks_list && (lacks_old_list() || is_release(ledger.selection_for(case, &inputs))) {
             self.queue.done(no);
             return None;
@@ -433,7 +432,11 @@ impl Worker<'_> {
     /// Completes a job whose results are all in the log.
     fn finish(&mut self, job: &Job) {
         if job.generation == self.generation && !self.lists.is_empty() && !job.gathered.problems.any() {
-            let screened = (job.case.documents().cloned().collect(), job.case.routing());
+            let screened = (
+                job.case.documents().cloned().collect(),
+                job.case.routing(),
+                scanned_names(&job.case),
+            );
             self.screened.insert(job.case.no, screened);
         }
         self.queue.done(job.case.no);

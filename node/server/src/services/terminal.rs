@@ -8,8 +8,10 @@ use futures::{TryStreamExt as _, stream};
 use portcullis_domain::access::Role;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::{EntryNo, TerminalId};
+use portcullis_domain::inspection::Inspection;
 use portcullis_domain::ledger::Ledger;
 use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::container_instruction::{Action, WayOut};
 use portcullis_proto::v1::document_service_server::DocumentService;
 use portcullis_proto::v1::inspection_service_server::InspectionService;
 use portcullis_proto::v1::terminal_service_server::TerminalService;
@@ -25,6 +27,7 @@ use super::backpressure::with_backpressure;
 use super::{Core, GrpcServices, LedgerRead, READ_RETRY_DELAY, RpcContext, read_error_status};
 use crate::access::Caller;
 use crate::instruction_feed::Subscription;
+use crate::selector::recent_lists;
 
 const WATCH_METHOD: &str = "/portcullis.v1.TerminalService/WatchInstructions";
 const INSTRUCTIONS_PER_MESSAGE: usize = 1000;
@@ -114,10 +117,25 @@ impl TerminalService for GrpcServices {
         let rpc = RpcContext::from_request(&self.core, &request);
         let equipment = decode_equipment("equipment_id", &request.into_inner().equipment_id)
             .map_err(|invalid| status::invalid(&invalid))?;
-        let LedgerRead { view, .. } = self.core.read_ledger(pb::Consistency::Lease.into(), &rpc).await?;
-        let (ledger, reader) = (&view.ledger, self.core.reader(&rpc.caller));
-        let open = ledger.open_inspection(&equipment);
-        let instruction = match open.filter(|case| reader.covers_terminal(&case.terminal)) {
+        let reader = self.core.reader(&rpc.caller);
+        let find = |ledger: &Ledger| {
+            let open = ledger.open_inspection(&equipment);
+            open.filter(|case| reader.covers_terminal(&case.terminal)).cloned()
+        };
+        let LedgerRead { mut view, .. } = self.core.read_ledger(pb::Consistency::Lease.into(), &rpc).await?;
+        let (new_lists, mut may_be_listed) = (recent_lists(&view.ledger), false);
+        if let Some(case) = find(&view.ledger).filter(|case| !new_lists.is_empty() && view.ledger.may_leave(case)) {
+            drop(view);
+            may_be_listed = Box::pin(
+                self.watch_lists
+                    .may_have_new_hit(&self.core.personal, &new_lists, &case),
+            )
+            .await;
+            // The selector may have logged a hit in the meantime, which then no longer counts as new.
+            view = self.core.read_ledger(pb::Consistency::Lease.into(), &rpc).await?.view;
+        }
+        let (ledger, open) = (&view.ledger, find(&view.ledger));
+        let mut instruction = match &open {
             Some(case) => terminal::encode_container_instruction(ledger, case, self.core.now(ledger))
                 .unwrap_or_else(|| terminal::encode_absent_container(&equipment, None)),
             None => {
@@ -129,7 +147,14 @@ impl TerminalService for GrpcServices {
         let log_size = view.log_size;
         let observe_only =
             only_observes_exit(&self.core, &rpc.caller, ledger, &equipment) && !ledger.has_just_left(&equipment);
+        let shares_truck =
+            |case: &Arc<Inspection>| ledger.shares_truck_with_stopped_container(case, self.core.now(ledger));
+        let truck_must_wait = open.as_ref().is_some_and(shares_truck);
         drop(view);
+        if may_be_listed && instruction.action() == Action::Leave {
+            instruction.set_action(Action::Wait);
+            instruction.set_way_out(WayOut::Unspecified);
+        }
         if instruction.inspection != 0 {
             // A guard looks up every truck, which must not raise the alarm for bulk reads.
             self.access_log
@@ -140,6 +165,7 @@ impl TerminalService for GrpcServices {
             instruction: Some(instruction),
             observe_only,
             log_size,
+            truck_must_wait,
         }))
     }
 

@@ -40,6 +40,8 @@ struct Visit {
     has_unread_text: bool,
     /// The fields of the findings that suspend the release.
     doubts: BTreeSet<String>,
+    /// The fields of the findings that name missing input.
+    awaited_inputs: BTreeSet<String>,
     has_find_on_same_bill: bool,
     left_unreleased: bool,
     remains_on_board: bool,
@@ -275,6 +277,13 @@ impl Visit {
             .iter()
             .filter(|finding| finding.code == FindingCode::ReleaseInDoubt);
         self.doubts.extend(doubts.map(|finding| finding.field.to_string()));
+        for finding in findings {
+            match finding.code {
+                FindingCode::InputAwaited => _ = self.awaited_inputs.insert(finding.field.clone()),
+                FindingCode::InputReceived => _ = self.awaited_inputs.remove(&finding.field),
+                _ => {}
+            }
+        }
         let mut codes = findings.iter().map(|finding| finding.code);
         self.documents_conflict |= codes.any(|code| matches!(code, GoodsDiffer | GoodsLate | PlanDiffers));
     }
@@ -289,6 +298,7 @@ impl Visit {
         let conditions = [
             (self.seized, "although it is seized"),
             (!self.doubts.is_empty() && unreviewed, "while its release is in doubt"),
+            (!self.awaited_inputs.is_empty() && unreviewed, "while input is missing"),
             (!self.agency_holds.is_empty(), "past an agency's hold"),
             (
                 self.radiation_alarm && released_by != ReleasedBy::TwoOfficers,

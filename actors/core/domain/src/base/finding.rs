@@ -182,7 +182,10 @@ finding_codes! {
     184 RouteChanged "ROUTE_CHANGED" "The container takes another way than was announced.",
     185 DocumentRefused "DOCUMENT_REFUSED" "A document that names the container was refused.",
     186 SameLoad "SAME_LOAD" "Several documents describe the same load, so their masses are not added.",
+    187 InputAwaited "INPUT_AWAITED" "A document or answer is known to be missing, so the container waits for it.",
+    188 InputReceived "INPUT_RECEIVED" "A document or answer that the container waited for is no longer missing.",
     189 ExitRetracted "EXIT_RETRACTED" "An officer retracted an exit that was recorded by mistake.",
+    190 InputOverdue "INPUT_OVERDUE" "A document or answer that the container waits for is overdue, so an officer decides.",
     // About transmission images.
     200 ColumnsMissing "COLUMNS_MISSING" "The image is cut off or incomplete.",
     201 ColumnsDisordered "COLUMNS_DISORDERED" "Image strips arrived out of order.",
@@ -273,6 +276,7 @@ impl FindingCode {
             Self::PortalAlarm | Self::PortalGammaAlarm | Self::DeviceFault | Self::CheckValueUnreadable => Version::V7,
             Self::NumberConflict | Self::AnalystSuspicion | Self::JoinUncertain => Version::V7,
             Self::NoManifests | Self::ManifestDue => Version::V8,
+            Self::InputAwaited | Self::InputReceived | Self::InputOverdue => Version::V8,
             _ => Version::V1,
         }
     }
@@ -306,6 +310,11 @@ impl FindingCode {
             Self::CheckValueUnreadable => Self::ValueUnreadable,
             other => other,
         }
+    }
+
+    /// Returns whether the code records the start, expiry or end of a wait for missing input.
+    pub(crate) fn records_wait(self) -> bool {
+        matches!(self, Self::InputAwaited | Self::InputOverdue | Self::InputReceived)
     }
 
     /// Returns whether the code reports an alarm that a scanner or portal raised by itself.

@@ -167,6 +167,10 @@ rules! {
     V8 PortalsProveSensitivity "Records carry their portal's background. A raised background, silent neutron detectors or a short pass is a fault.",
     V8 DevicesAreDue "Each measuring device of a lane is due, unless the office made it optional or two officers waived it.",
     V8 QualifiersHaveSides "A word before tobacco or arms hides them only if it names another product, unlike the one in `filter cigarettes`.",
+    V8 ReleasesFollowLoads "A replaced seal, another mass or master bill, or a later discharge outdates earlier scans. A damaged seal needs an officer.",
+    V8 ReleasesHaveWayOut "A transhipment or shortlanded container that is reported leaving by road raises an alarm.",
+    V8 MissingInputIsAwaited "A refused document, omitted goods, a mistyped master bill or a silent partner suspends a release until the input arrives.",
+    V8 OnlyCustomsStopsForeignCargo "Another terminal's refused document or reported exit only raises an alarm, and leaves the release alone.",
     V8 ConsignmentsCountOnce "A bill that is sent again under a new number, with the same code and mass, adds no mass.",
 }
 

@@ -12,6 +12,58 @@ use crate::freight::manifest::Manifest;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::routing::{BillNo, Direction};
 
+/// The words with which carriers describe a master bill whose goods only the house bills name. "Consolidated" alone is
+/// also part of companies' names.
+const GROUPAGE_PHRASES: [&str; 14] = [
+    "consolidated cargo",
+    "consolidated goods",
+    "consolidated shipment",
+    "consolidated container",
+    "consolidation cargo",
+    "consol cargo",
+    "groupage",
+    "grupaje",
+    "carga consolidada",
+    "sammelgut",
+    "sammelladung",
+    "per house bill",
+    "per house bills",
+    "per attached house",
+];
+
+/// Returns the master bills in a carrier's manifest or list whose goods are described as groupage.
+pub(crate) fn groupage_bills(document: &Manifest) -> BTreeSet<BillNo> {
+    let is_carriers = matches!(
+        DocumentKind::of(document),
+        DocumentKind::CargoManifest | DocumentKind::List
+    );
+    // Forwarders send house bills only to the port of import.
+    let is_passing = document.routing.direction == Some(Direction::Transhipment) || document.routing.is_outbound();
+    if !is_carriers || is_passing || document.routing.bills.is_empty() || has_house_bill(document) {
+        return BTreeSet::new();
+    }
+    let items = document.goods.iter().zip(goods_bills(document));
+    let groupage = items.filter(|(item, _)| describes_groupage(&item.description));
+    groupage.filter_map(|(_, bill)| bill).collect()
+}
+
+fn describes_groupage(description: &str) -> bool {
+    let words = description
+        .split(|c: char| !c.is_alphanumeric())
+        .filter(|word| !word.is_empty());
+    let text = format!(" {} ", Vec::from_iter(words).join(" ").to_ascii_lowercase());
+    GROUPAGE_PHRASES
+        .iter()
+        .any(|phrase| text.contains(&format!(" {phrase} ")))
+}
+
+/// Makes the container of a groupage master wait for its house bills.
+pub(crate) fn mark_groupage(document: &mut PackedManifest) {
+    for bill in groupage_bills(document) {
+        document.routing.await_house_bills(&bill);
+    }
+}
+
 /// An amount of goods. Zero means unknown.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Quantity {

@@ -67,6 +67,7 @@ impl Ledger {
         let mut ledger_findings = announcement.equipment.findings();
         ledger_findings.extend(self.unknown_terminal_finding(&announcement.terminal));
         ledger_findings.extend(self.conflict_with_history(&announcement));
+        ledger_findings.extend(self.damaged_seal_finding(&announcement.manifest, &announcement.findings));
         if announcement.manifest.is_empty_container() {
             ledger_findings.extend(self.findings_for_differences(
                 VisitDocuments::default().compare_revision(Some(&announcement.manifest), None),
@@ -267,7 +268,7 @@ impl Ledger {
         let redeclared = declaration.is_some() || replaces.is_some();
         // Findings about text that the parser did not read, which is unscreened, must not be lost. They go before
         // the document's other findings, which may be truncated.
-        let mut unread_findings = self.unread_text_findings(case, declaration.as_ref(), &document_findings);
+        let mut unread_findings = self.blocking_document_findings(case, declaration.as_ref(), &document_findings);
         unread_findings.retain(|item| !case.findings.contains(item));
         if !redeclared && amendment == Amendment::default() && unread_findings.is_empty() {
             return Decision::no_change(Answer::Announced {
@@ -336,12 +337,14 @@ impl Ledger {
             findings: findings.clone(),
             unchanged,
         };
-        // Whether the container is simulated is fixed by its first announcement, and only the office exempts it.
+        // Whether the container is simulated is fixed by its first announcement, only the office exempts it, and only
+        // the ledger ends its waits.
         let document_findings = document_findings.into_iter().filter(|finding| {
-            !matches!(
-                finding.code,
-                FindingCode::Simulated | FindingCode::TextUnread | FindingCode::NoManifests
-            )
+            !finding.code.records_wait()
+                && !matches!(
+                    finding.code,
+                    FindingCode::Simulated | FindingCode::TextUnread | FindingCode::NoManifests
+                )
         });
         findings.extend(document_findings.take(FINDINGS_MAX.saturating_sub(case.findings.len())));
         findings.retain(|finding| !case.findings.contains(finding));
@@ -425,6 +428,8 @@ impl Ledger {
             .position(needs_review)
             .filter(|_| must_keep_review_finding);
         let capacity = ANNOUNCEMENT_FINDINGS_MAX.saturating_sub(case.findings.len());
+        // The limit on reports bounds the waits for refused documents.
+        let first_review_index = first_review_index.max(findings.iter().position(|item| item.code.records_wait()));
         findings.truncate(capacity.max(first_review_index.map_or(0, |at| at + 1)));
     }
 

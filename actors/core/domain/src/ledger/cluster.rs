@@ -117,7 +117,7 @@ impl Ledger {
                 analysis,
             } => self.reanalyse_scan(*inspection, *scan, analysis.clone()),
             ClusterCommand::Allocation(command) => self.decide_allocation(command.clone()),
-            ClusterCommand::ExpireHouseBills { inspection } => self.expire_house_bills(*inspection),
+            ClusterCommand::ExpireWaits { inspection } => self.expire_waits(*inspection),
             ClusterCommand::LapseVisit { inspection } => self.lapse_visit(*inspection),
             ClusterCommand::ScannerHeartbeat {
                 scanner,

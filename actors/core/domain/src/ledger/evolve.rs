@@ -43,6 +43,9 @@ impl Ledger {
         if self.is_rule_active(Rule::DoubtsSuspendReleases) {
             self.track_doubts(&event);
         }
+        if self.awaits_missing_input() {
+            self.track_waits(&event);
+        }
         self.track_scan_waivers(&actor, &event);
         if self.is_rule_active(Rule::WaiversCoverOneDevice) {
             self.track_waiver_interruptions(&event);
@@ -132,17 +135,23 @@ impl Ledger {
         let blockers_cancel_permits = self.is_rule_active(Rule::ReportsAreReconciled);
         let is_hold = matches!(event, Event::HoldPlaced { .. } | Event::StopApplied { .. });
         let removes_cause = matches!(event, Event::StopRemoved { .. } | Event::CauseRemoved { .. });
-        let awaited_lane =
-            (removes_cause && self.defers_release(no)) || self.cases.get(no).is_some_and(|case| case.lacks_due_check());
+        let is_suspended = |case: &Inspection| case.lacks_due_check() || case.awaits_input();
+        let was_suspended =
+            (removes_cause && self.defers_release(no)) || self.cases.get(no).is_some_and(|case| is_suspended(case));
+        let mut may_be_outdated = matches!(event, Event::Concluded { .. });
+        let is_arrival = matches!(event, Event::Moved { .. });
         self.cases.update(no, |case| {
             let is_cleared = |case: &Inspection| matches!(case.stage, Stage::Released | Stage::Observed);
             let (had_find, was_cleared) = (case.has_find(), is_cleared(case));
             let previous_blockers =
                 (blockers_cancel_permits && case.visit.permit.is_some()).then(|| Vec::from_iter(case.blocker_counts()));
+            let load_since = case.visit.lane_work.load_since;
             case.apply_event_at(position, by, event);
+            may_be_outdated |= case.visit.lane_work.load_since != load_since;
             case_with_find = ((!had_find || may_add_bills) && case.has_find()).then(|| (case.clone(), !had_find));
             let is_routine = |blocker: Blocker| {
-                blocker.is_workflow_step() || matches!(blocker, Blocker::ImageReview | Blocker::Rescan)
+                blocker.is_workflow_step()
+                    || matches!(blocker, Blocker::ImageReview | Blocker::Rescan | Blocker::AwaitedInput)
             };
             // A new blocker cancels the container's permit to move, unless the blocker is routine.
             permit_superseded = previous_blockers.is_some_and(|previous_blockers| {
@@ -156,7 +165,10 @@ impl Ledger {
         if adds_document {
             self.register_bills(no);
         }
-        self.track_due_checks(no, awaited_lane);
+        if may_be_outdated {
+            self.track_load_change(no, is_arrival);
+        }
+        self.track_due_checks(no, was_suspended);
         self.add_up_bill_masses(no);
         self.track_appearance(position, no);
         self.recheck_misread_passes(no);

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::base::finding::Finding;
 use crate::base::id::{DeviceId, EntryNo, InspectionNo, LaneId, PassNo, Principal, Timestamp};
 use crate::base::refusal::Refusal;
 use crate::base::version::Rule;
@@ -18,10 +19,12 @@ use crate::ledger::four_eyes::ROOT;
 use crate::ledger::scans::Scanner;
 use crate::ledger::visits::VisitMatch;
 use crate::log::command::ExternalBody;
+use crate::log::event::Event;
 use crate::log::outcome::Answer;
 use crate::log::transitions::LogPosition;
 use crate::screening::comparison::Baseline;
 use crate::screening::inspection::{Inspection, Ruling};
+use crate::screening::report::Report;
 use crate::screening::scans::FIRST_SCAN_PASS;
 use crate::screening::selection::{CERTAIN_PPM, Ground, ListHit, Selection};
 use crate::screening::visit::StopTarget;
@@ -69,6 +72,31 @@ impl Ledger {
 
     pub(super) fn counts_consignments_once(&self) -> bool {
         self.is_rule_active(Rule::ConsignmentsCountOnce)
+    }
+
+    pub(super) fn follows_loads(&self) -> bool {
+        self.is_rule_active(Rule::ReleasesFollowLoads)
+    }
+
+    pub(super) fn awaits_missing_input(&self) -> bool {
+        self.is_rule_active(Rule::MissingInputIsAwaited)
+    }
+
+    pub(super) fn refusal_wait(&self, case: &Inspection, report: &Report, findings: &[Finding]) -> Option<Finding> {
+        self.awaits_missing_input()
+            .then(|| self.refusal_wait_ungated(case, report, findings))?
+    }
+
+    pub(super) fn lacks_partner_answer(&self, selection: &Selection) -> bool {
+        self.awaits_missing_input() && self.lacks_partner_answer_ungated(selection)
+    }
+
+    pub(super) fn has_ways_out(&self) -> bool {
+        self.is_rule_active(Rule::ReleasesHaveWayOut)
+    }
+
+    pub(super) fn diversion_event(&self, by: &Principal, body: &ExternalBody) -> Option<Event> {
+        self.has_ways_out().then(|| self.diversion_event_ungated(by, body))?
     }
 
     pub(super) fn stops_failed_checks(&self) -> bool {

@@ -8,9 +8,11 @@ type Step = fn(&mut Ledger) -> Option<Event>;
 
 /// The steps by priority. The order determines the order of log entries, so changing it needs a new cluster version.
 /// Nothing is queued for a step that the active version does not have.
-const STEPS: [Step; 21] = [
+const STEPS: [Step; 23] = [
     Ledger::next_pass_abort,
     Ledger::next_manifest_setting_event,
+    Ledger::next_wait_event,
+    Ledger::next_load_change_event,
     Ledger::next_overload_event,
     Ledger::next_odd_load_event,
     Ledger::next_agency_hold_event,

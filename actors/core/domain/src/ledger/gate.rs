@@ -240,7 +240,7 @@ impl Ledger {
     }
 
     /// Returns whether a new contradiction would revoke the container's clearance, including a clearance that only
-    /// awaits an image analyst's verdict or a due check.
+    /// awaits an image analyst's verdict, a due check, missing input or a changed load's scan.
     pub(super) fn is_revocable(&self, case: &Inspection) -> bool {
         if let Some(is_revocable) = self.legacy_is_revocable(case) {
             return is_revocable;
@@ -248,6 +248,7 @@ impl Ledger {
         case.stage == Stage::Released
             || case.awaits_only_analyst()
             || case.awaits_only_due_checks()
+            || case.awaits_only_input_or_rescan()
             || case.stage == Stage::Observed
     }
 

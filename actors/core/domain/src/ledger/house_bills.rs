@@ -27,17 +27,22 @@ impl Ledger {
             && self.hold_on(&case.equipment).is_none()
     }
 
-    /// Stops waiting for house bills. The container goes through the checks that it is selected for, and its release
-    /// then requires an officer's decision.
-    pub(super) fn expire_house_bills(&self, no: InspectionNo) -> Result<Decision, Refusal> {
+    /// Marks the house bills as overdue, or else the other missing input. The container goes through the checks that it
+    /// is selected for, and its release then requires an officer's decision.
+    pub(super) fn expire_waits(&self, no: InspectionNo) -> Result<Decision, Refusal> {
         let case = self.require_inspection(no)?;
-        if !self.awaits_house_bills(case) {
+        let waits = case.open_waits().filter(|wait| wait.since.is_some());
+        let findings = match self.awaits_house_bills(case) {
+            true => vec![overdue_finding()],
+            false => Vec::from_iter(waits.map(|wait| wait.input.finding(FindingCode::InputOverdue, self.now))),
+        };
+        if findings.is_empty() {
             return Decision::no_change(Answer::Done);
         }
         Decision::event(Event::AnnouncedAgain {
             inspection: no,
             equipment: case.equipment.clone(),
-            findings: vec![overdue_finding()],
+            findings,
         })
     }
 }

@@ -6,10 +6,10 @@ use crate::base::id::{EntryNo, LaneId, TerminalId};
 use crate::screening::inspection::{Inspection, Stage};
 use crate::sensing::evidence::Modality;
 
-/// What can change a container's instruction or permitted move, besides the events of its own inspection.
+/// What can change a container's instruction, way out or permitted move, besides the events of its own inspection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum InstructionDependency {
-    /// Only the policy, the cluster version and the freeze; see [`Ledger::last_instruction_rule_change`].
+    /// Only the policy, the cluster version, standing permits and the freeze; see [`Ledger::last_instruction_rule_change`].
     Rules,
     /// Anything in the [`InstructionContext`].
     Lanes,
@@ -63,11 +63,15 @@ impl Ledger {
         }
     }
 
-    /// Returns the last log entry that activated a policy or cluster version, or started or ended a freeze.
+    /// Returns the last log entry that activated a policy or cluster version, changed a standing permit, or started or
+    /// ended a freeze.
     pub fn last_instruction_rule_change(&self) -> Option<EntryNo> {
         let policy = self.policy.and_then(|digest| self.activations.get(&digest));
         let activations = policy.into_iter().chain(&self.version_activation);
         let freeze = self.recovery().map(|recovery| recovery.ended.unwrap_or(recovery.since));
-        activations.map(|activation| activation.entry).chain(freeze).max()
+        let others = freeze
+            .into_iter()
+            .chain(self.reconciliation.last_standing_permit_change);
+        activations.map(|activation| activation.entry).chain(others).max()
     }
 }

@@ -12,6 +12,7 @@ mod accounts;
 mod actor;
 mod alarms;
 mod announcements;
+mod awaited;
 mod cases;
 mod casework;
 mod checks;
@@ -69,6 +70,7 @@ mod upgrade;
 mod users;
 mod validation;
 mod visits;
+mod way_out;
 mod webhooks;
 
 use self::idempotency::Fingerprint;

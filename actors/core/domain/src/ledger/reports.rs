@@ -18,6 +18,7 @@ mod odd_loads;
 mod permits;
 mod releases;
 mod screening;
+mod similar_bills;
 mod withdrawals;
 
 use std::sync::Arc;
@@ -25,12 +26,13 @@ use std::sync::Arc;
 use imbl::{OrdMap, Vector};
 
 use super::announcements::{filter_unread_text_findings, is_changeable};
+use super::awaited::WaitChanges;
 use super::leaves::Leaves;
 use super::scans::DoubtChange;
 use super::{Decision, Ledger};
 use crate::base::codec::canonical;
 use crate::base::finding::{Finding, FindingCode, is_exercise};
-use crate::base::id::{InspectionNo, Principal, SourceId};
+use crate::base::id::{EntryNo, InspectionNo, Principal, SourceId};
 use crate::cluster::alarm::AlarmKey;
 use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::packed::PackedManifest;
@@ -38,16 +40,17 @@ use crate::log::command::{DocumentCommand, ExternalBody, VisitCommand};
 use crate::log::event::{Actor, Event, events_outside};
 use crate::log::outcome::Outcome;
 use crate::log::transitions::LogPosition;
-use crate::screening::comparison::{Baseline, Discrepancy, VisitDocuments};
+use crate::screening::comparison::{Baseline, Discrepancy, Implication, VisitDocuments};
 use crate::screening::gate::needs_review;
 use crate::screening::inspection::Inspection;
+use crate::screening::load_change::as_load_change;
 use crate::screening::policy::{Difference, Response};
 use crate::screening::report::{RecordedReport, Report};
 
 pub use permits::StandingPermit;
 
 /// Maximum number of reports stored per visit. Further reports are logged without a visit and stop the container.
-const REPORTS_MAX: usize = 256;
+pub(super) const REPORTS_MAX: usize = 256;
 
 /// The ledger's report reconciliation state. Cloning is O(1).
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -67,9 +70,14 @@ pub(super) struct Reconciliation {
     pub(super) shipment_loads: odd_loads::ShipmentLoads,
     /// Empty between commands.
     pub(super) doubt_changes: Vector<(InspectionNo, DoubtChange)>,
+    pub(super) wait_changes: WaitChanges,
+    /// Included in snapshots from cluster version 8.
+    pub(super) last_standing_permit_change: Option<EntryNo>,
 }
 
-canonical!(struct Reconciliation { accepted_blockers, discharged_calls, permits, withdrawals, deliveries } besides { releases, bills, shipment_loads, doubt_changes });
+canonical!(struct Reconciliation { accepted_blockers, discharged_calls, permits, withdrawals, deliveries } besides {
+    releases, bills, shipment_loads, doubt_changes, wait_changes, last_standing_permit_change
+});
 
 /// The caller and output buffer of the request being applied.
 pub(super) struct RequestContext<'a> {
@@ -94,7 +102,10 @@ impl Ledger {
                 .chain(self.observation_end_events(&body))
                 .chain(self.late_order_alarms(&body)),
         );
-        let savepoint = (!preceding_events.is_empty()).then(|| (self.clone(), request.leaves.next_entry()));
+        let diversion = self.diversion_event(request.principal, &body);
+        let savepoint =
+            (!preceding_events.is_empty() || diversion.is_some()).then(|| (self.clone(), request.leaves.next_entry()));
+        self.log_findings_before(request, diversion);
         for event in preceding_events {
             self.log_before(request, event);
         }
@@ -157,6 +168,15 @@ impl Ledger {
         self.advance_command_number();
     }
 
+    /// Logs findings before the request's main event. They are attributed to the cluster, so that the sender is not
+    /// recorded as one of the systems that announced the container.
+    fn log_findings_before(&mut self, request: &mut RequestContext<'_>, event: Option<Event>) {
+        if let Some(event) = event {
+            self.apply_decision(Actor::Cluster, Decision::event(event), request.leaves);
+            self.advance_command_number();
+        }
+    }
+
     /// Logs an event after the request's main event.
     pub(super) fn log_after(&mut self, request: &mut RequestContext<'_>, event: Event) {
         self.advance_command_number();
@@ -194,13 +214,15 @@ impl Ledger {
             compares_headings: self.compares_headings(),
             counts_consignments_once: self.counts_consignments_once(),
             reading: self.legacy_text_reading().unwrap_or_default(),
+            follows_load: self.follows_loads(),
         }
     }
 
     pub(super) fn response_to_difference(&self, difference: Difference) -> Response {
-        self.policy().map_or(difference.default_response(), |(_, policy)| {
-            policy.response_to(difference)
-        })
+        let configured = self.policy().and_then(|(_, policy)| policy.response_to(difference));
+        configured
+            .or_else(|| self.legacy_default_response(difference))
+            .unwrap_or(difference.default_response())
     }
 
     /// Converts differences to findings according to the policy's table of differences, with blocking findings first.
@@ -211,10 +233,17 @@ impl Ledger {
             kind,
             observed: is_from_plan_or_terminal,
             detail,
+            implication,
             ..
         } in differences
         {
-            let is_blocking = self.response_to_difference(kind) == Response::Stop;
+            let response = self.response_to_difference(kind);
+            let is_blocking = response == Response::Stop || implication == Implication::CustomsSealReplaced;
+            let detail = match implication {
+                Implication::CustomsSealReplaced => detail!("customs-seal-replaced", change = detail),
+                Implication::LoadChanged(moved_at) if response != Response::Note => as_load_change(detail, moved_at),
+                _ => detail,
+            };
             if !is_blocking || kind.default_response() != Response::Stop {
                 notes.push(Finding::typed(kind.code(), kind.as_str(), detail.clone()));
             }
@@ -254,10 +283,10 @@ impl Ledger {
             .all(|difference| self.response_to_difference(difference.kind) != Response::Stop)
     }
 
-    /// Returns the findings for text in a document that the parser did not read, and that was therefore not screened. A
-    /// finding that an officer already reviewed for another document is tagged with this document's digest, so that it
-    /// counts as new.
-    pub(super) fn unread_text_findings(
+    /// Returns the findings of a document that need an officer: a damaged seal, and text that the parser did not read
+    /// and that was therefore not screened. A finding that an officer already reviewed for another document is tagged
+    /// with this document's digest, so that it counts as new.
+    pub(super) fn blocking_document_findings(
         &self,
         case: &Inspection,
         document: Option<&PackedManifest>,
@@ -283,14 +312,30 @@ impl Ledger {
         };
         filter_unread_text_findings(document_findings)
             .map(make_distinct)
+            .chain(document.and_then(|document| self.damaged_seal_finding(document, document_findings)))
             .collect()
+    }
+
+    /// Returns the finding that stops a laden container whose seal a document reports as damaged.
+    pub(super) fn damaged_seal_finding(&self, document: &PackedManifest, findings: &[Finding]) -> Option<Finding> {
+        let is_damaged = findings.iter().any(|finding| finding.code == FindingCode::SealBroken);
+        (is_damaged && self.follows_loads() && !document.empty).then(|| {
+            let seals = Vec::from_iter(document.seals.iter().map(|seal| seal.as_str())).join(", ");
+            Finding::typed(
+                FindingCode::PlanDiffers,
+                "seal",
+                detail!("seal-reported-damaged", seals),
+            )
+        })
     }
 
     /// Returns the event that adds findings to an open inspection, or `None` if none is new. The event revokes the
     /// release if a finding needs a review.
     pub(super) fn new_findings_event(&self, case: &Inspection, mut findings: Vec<Finding>) -> Option<Event> {
         findings.retain(|finding| !case.findings.contains(finding));
-        let revokes = self.is_revocable(case) && findings.iter().any(needs_review);
+        let starts_wait = findings.iter().any(|finding| finding.code == FindingCode::InputAwaited);
+        let revokes = (self.is_revocable(case) && findings.iter().any(needs_review))
+            || (starts_wait && self.is_suspended_by_wait(case));
         self.limit_findings(case, &mut findings);
         let (inspection, equipment) = (case.no, case.equipment.clone());
         match revokes {
@@ -321,10 +366,12 @@ impl Ledger {
                 .collect();
         }
         let needs_reselection = |finding: &Finding| {
-            finding
-                .field
-                .parse()
-                .is_ok_and(|kind| self.response_to_difference(kind) == Response::SelectAgain)
+            finding.field.parse().is_ok_and(|kind: Difference| {
+                let awaits_correction = kind == Difference::Refused && self.awaits_missing_input();
+                // Readers have a field of this name too.
+                let is_namesake = kind == Difference::Bill && finding.code != kind.code();
+                self.response_to_difference(kind) == Response::SelectAgain && !awaits_correction && !is_namesake
+            })
         };
         vec![Event::Reported {
             inspection: Some(case.no).filter(|_| case.reports.len() < 2 * REPORTS_MAX),

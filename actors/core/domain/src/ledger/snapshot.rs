@@ -260,6 +260,9 @@ impl Ledger {
         if self.is_rule_active(Rule::GoodsAreDue) {
             self.manifest_setting.put(out.part("other"));
         }
+        if self.is_rule_active(Rule::ReleasesHaveWayOut) {
+            self.reconciliation.last_standing_permit_change.put(out.part("other"));
+        }
         if self.is_rule_active(Rule::ExitsAreRetracted) {
             self.departures.retractable.put(out.part("ended_visits"));
         }
@@ -519,6 +522,9 @@ impl Canonical for Ledger {
         }
         if ledger.is_rule_active(Rule::GoodsAreDue) {
             ledger.manifest_setting = Canonical::take(reader)?;
+        }
+        if ledger.is_rule_active(Rule::ReleasesHaveWayOut) {
+            ledger.reconciliation.last_standing_permit_change = Canonical::take(reader)?;
         }
         if ledger.is_rule_active(Rule::ExitsAreRetracted) {
             ledger.departures.retractable = Canonical::take(reader)?;

@@ -216,6 +216,10 @@ impl Ledger {
             terminal: announcement.map(|incoming| incoming.terminal.clone()),
             ready_at: announcement.and_then(|incoming| incoming.ready_at),
             may_be_late: true,
+            moved_at: manifest
+                .has_details()
+                .then(|| manifest.routing.details.moved_at)
+                .flatten(),
             is_rollover: open
                 .is_some_and(|(open, incoming)| self.match_announcement_to_visit(open, incoming) == VisitMatch::Rolled),
         })

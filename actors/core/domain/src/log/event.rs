@@ -707,7 +707,7 @@ events! {
             /// The advised lane, or `None` to withdraw the advice.
             lane: Option<LaneId>,
         },
-        /// An officer ordered a rescan for an already concluded inspection.
+        /// An officer, or the cluster after a change of the load, ordered a rescan for an already concluded inspection.
         203 => RescanOrdered as "rescan_ordered" about [inspection, equipment] {
             /// The inspection.
             inspection: InspectionNo,

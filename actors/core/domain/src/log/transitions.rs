@@ -158,9 +158,9 @@ impl Inspection {
             self.on_pending_ruling_discarded(&event);
         }
         match event {
-            Event::AnnouncedAgain { findings, .. } => self.merge_announcement(actor, findings),
+            Event::AnnouncedAgain { findings, .. } => self.merge_announcement(position, actor, findings),
             Event::Disputed { findings, .. } => {
-                self.merge_announcement(actor, findings);
+                self.merge_announcement(position, actor, findings);
                 self.stage = Stage::UnderReview;
             }
             Event::Amended {
@@ -173,7 +173,7 @@ impl Inspection {
             } => {
                 let first_declaration = declaration.as_ref().filter(|_| self.is_unannounced());
                 let needs_profiling = first_declaration.is_some_and(|first| self.apply_first_declaration(actor, first));
-                self.merge_announcement(actor, findings);
+                self.merge_announcement(position, actor, findings);
                 self.amend(position, amendment);
                 if declaration.is_some() || replaces.is_some() {
                     let same_content =
@@ -463,7 +463,8 @@ impl Inspection {
         });
     }
 
-    fn merge_announcement(&mut self, actor: &Actor, findings: Vec<Finding>) {
+    fn merge_announcement(&mut self, position: LogPosition, actor: &Actor, findings: Vec<Finding>) {
+        self.record_load_changes(&findings, position.at);
         self.findings.extend(findings);
         if let Actor::External { source, .. } = actor
             && *source != self.source

@@ -23,7 +23,7 @@ const UNACKNOWLEDGED_MAX: usize = 20;
 const ALARMS_PER_KIND_MAX: usize = ALARMS_MAX / 4;
 
 /// The maximum number of unannounced visits that one check expires. The same limit applies separately to the containers
-/// that have waited too long for their house bills of lading.
+/// that have waited too long for their house bills of lading or other input.
 const EXPIRIES_PER_CHECK_MAX: usize = 256;
 
 /// How long a record may wait in its lane's inbox before an alarm is raised.
@@ -42,7 +42,7 @@ pub struct Deadlines {
 }
 
 /// Returns the commands that raise and clear overdue alarms at `now`, and that expire unannounced visits and waits for
-/// house bills.
+/// house bills and other input.
 pub fn alarm_changes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> Vec<ClusterCommand> {
     let causes = alarm_causes(ledger, deadlines, now);
     let resolved = ledger.alarms().iter().filter(|(key, _)| {
@@ -70,12 +70,16 @@ pub fn alarm_changes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> V
             .map(|case| ClusterCommand::LapseVisit { inspection: case.no })
             .take(EXPIRIES_PER_CHECK_MAX),
     );
-    let without_house_bills = ledger
-        .inspections_from(InspectionNo(0))
-        .filter(|case| is_manifest_deadline_past(case, deadlines, now) && ledger.awaits_house_bills(case));
+    let has_overdue_input = |case: &Inspection| {
+        let mut starts = case.open_waits().filter_map(|wait| wait.since);
+        case.stage != Stage::Released && starts.any(|at| now.millis_since(at) > deadlines.manifest_ms)
+    };
+    let overdue = ledger.inspections_from(InspectionNo(0)).filter(|case| {
+        is_manifest_deadline_past(case, deadlines, now) && (ledger.awaits_house_bills(case) || has_overdue_input(case))
+    });
     commands.extend(
-        without_house_bills
-            .map(|case| ClusterCommand::ExpireHouseBills { inspection: case.no })
+        overdue
+            .map(|case| ClusterCommand::ExpireWaits { inspection: case.no })
             .take(EXPIRIES_PER_CHECK_MAX),
     );
     commands

@@ -33,7 +33,7 @@ pub enum CheckKind {
     Identity,
     /// The X-ray image shows no threat.
     Image,
-    /// A container that is declared empty has no load.
+    /// A container that is declared empty has no load, and a full one is not empty.
     FullOrEmpty,
     /// The weighed mass matches the declared one.
     Mass,
@@ -365,6 +365,22 @@ impl Inspection {
         self.is_exempt_from_manifest() && self.lacks_goods_declaration()
     }
 
+    /// Returns the state of the goods or parties check while its input is missing, or `None` if it is not.
+    fn check_during_wait(&self, check: &Check) -> Option<Check> {
+        let mut waits = self.open_waits();
+        let wait = waits.find(|wait| wait.input.concerns_parties() == (check.kind == CheckKind::Parties))?;
+        let is_expected = wait.since.is_some() && self.is_open() && self.stage != Stage::Released;
+        let state = match is_expected {
+            true => CheckState::Pending,
+            false => CheckState::NotMade(NotMadeReason::NotDeclared),
+        };
+        let required = Check {
+            required: true,
+            ..check.clone()
+        };
+        Some(required.with(state, detail!("check-awaits-input", input = wait.input.detail())))
+    }
+
     fn goods_check(&self) -> Check {
         let scored = self
             .evidence
@@ -380,6 +396,8 @@ impl Inspection {
             check.with(CheckState::Failed, detail!("condition-find"))
         } else if self.findings.iter().any(is_contradiction) {
             check.with(CheckState::Failed, detail!("condition-contradiction"))
+        } else if let Some(waiting) = self.check_during_wait(&check) {
+            waiting
         } else if self.goes_without_manifest() {
             Check::not_applicable(check.kind).with(CheckState::NotApplicable, detail!("check-no-manifests"))
         } else if self.stage == Stage::Announced || (is_undeclared && self.awaits_conclusion()) {
@@ -406,6 +424,12 @@ impl Inspection {
 
     fn parties_check(&self) -> Check {
         let check = Check::not_applicable(CheckKind::Parties);
+        if let Some(waiting) = self
+            .check_during_wait(&check)
+            .filter(|_| self.open_hits().next().is_none())
+        {
+            return waiting;
+        }
         let Some(selection) = &self.targeting.selection else {
             // A port without rules, watch lists or a selective policy selects nothing.
             return match self.stage {

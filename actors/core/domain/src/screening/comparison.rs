@@ -10,6 +10,7 @@
 //! goods.
 
 mod baseline;
+mod changes;
 mod coverage;
 mod goods;
 mod reading;
@@ -17,6 +18,7 @@ mod reading;
 use std::collections::BTreeSet;
 
 pub(crate) use self::baseline::Baseline;
+pub(crate) use self::changes::Implication;
 pub(crate) use self::coverage::Coverage;
 use self::goods::Strictness;
 pub(crate) use self::reading::TextReading;
@@ -41,6 +43,7 @@ pub(crate) struct Discrepancy {
     /// Whether one of the compared documents is a plan or a terminal's report.
     pub(crate) observed: bool,
     pub(crate) detail: Detail,
+    pub(crate) implication: Implication,
     /// For mass differences, observed minus declared mass, in grams.
     excess_g: Option<i128>,
 }
@@ -51,6 +54,7 @@ impl Discrepancy {
             kind,
             observed: true,
             detail,
+            implication: Implication::None,
             excess_g: None,
         }
     }
@@ -104,6 +108,8 @@ pub(crate) struct VisitDocuments<'a> {
     /// `false` before cluster version 8: older versions add up the masses of a repeated consignment.
     pub(crate) counts_consignments_once: bool,
     pub(crate) reading: TextReading,
+    /// `false` before cluster version 8, and for a visit that has ended.
+    pub(crate) follows_load: bool,
 }
 
 impl VisitDocuments<'_> {
@@ -187,6 +193,9 @@ impl VisitDocuments<'_> {
             .iter()
             .any(|discrepancy| discrepancy.kind == Difference::Seal);
         discrepancies.extend(self.detect_reload_after_revision(new, index, has_new_seal));
+        if let Some(new) = new {
+            self.add_implications(new, &mut discrepancies);
+        }
         dedup_by_kind(discrepancies)
     }
 
@@ -230,6 +239,7 @@ impl VisitDocuments<'_> {
         discrepancies.extend(self.seal_and_route_discrepancies(new));
         discrepancies.extend(self.detect_load_change(new));
         discrepancies.extend(self.detect_reload(Some(new)));
+        self.add_implications(new, &mut discrepancies);
         dedup_by_kind(discrepancies)
     }
 
@@ -359,7 +369,8 @@ impl VisitDocuments<'_> {
                 .flat_map(|entry| &entry.seals)
                 .map(|seal| search_key(seal)),
         );
-        if !seals.is_empty() {
+        let has_customs_seal = self.follows_load && self.customs_seals.iter().any(|seal| !seal.is_empty());
+        if !seals.is_empty() || has_customs_seal {
             seals.extend(self.customs_seals.iter().map(|seal| search_key(seal)));
             let unknown = new.seals.iter().find(|seal| !seals.contains(&search_key(seal)));
             discrepancies

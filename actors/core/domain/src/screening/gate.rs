@@ -190,7 +190,7 @@ blockers! {
     /// The cluster was restored, and all releases are frozen.
     Frozen "frozen" TwoOfficers Refused
         detail!("condition-frozen"), detail!("remedy-frozen");
-    /// An officer has ordered another scan.
+    /// An officer has ordered another scan, or the load has changed since its scan.
     Rescan "rescan" Lane TakesTwo
         detail!("condition-rescan"), detail!("remedy-rescan");
     /// The house bills of its consolidated master bill are missing or incomplete.
@@ -211,6 +211,9 @@ blockers! {
     /// A report or scan that is not part of the visit casts doubt on its release.
     Doubt "doubt" Officer Closes
         detail!("condition-doubt"), detail!("remedy-doubt");
+    /// A document or answer is known to be missing.
+    AwaitedInput "awaited_input" Declarant Closes
+        detail!("condition-awaited-input"), detail!("remedy-awaited-input");
 }
 
 impl Blocker {
@@ -327,6 +330,7 @@ impl Inspection {
                 Blocker::WatchlistHit => self.targeting.selection.iter().flat_map(|item| item.hits()).count(),
                 Blocker::Contradiction => count_findings(is_contradiction),
                 Blocker::UnreadText => count_findings(|item| item.code == FindingCode::TextUnread),
+                Blocker::AwaitedInput => count_findings(|item| item.code == FindingCode::InputAwaited),
                 Blocker::UnreleasedExit => count_findings(|item| item.code == FindingCode::LeftUnreleased),
                 Blocker::ImageReview => self
                     .image_reviews
@@ -447,6 +451,7 @@ impl Inspection {
                 .findings
                 .iter()
                 .any(|item| item.code == FindingCode::ReleaseInDoubt),
+            Blocker::AwaitedInput => self.awaits_input(),
             Blocker::UnreadText => self.has_unread_text(),
             Blocker::UnreadValue => self.awaits_reading_of_value(),
             Blocker::OtherPort => self.routing().direction == Some(Direction::RemainingOnBoard),

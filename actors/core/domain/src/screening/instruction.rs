@@ -17,3 +17,15 @@ pub enum Instruction {
     /// Customs has released the container.
     Leave,
 }
+
+/// An exit is by road if the name of its gate starts with this.
+pub const ROAD_GATE: &str = "road";
+
+/// How a released container may leave.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum WayOut {
+    /// By land or by sea.
+    Any,
+    /// Only on a vessel.
+    Sea,
+}

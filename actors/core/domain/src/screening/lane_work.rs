@@ -14,6 +14,8 @@ use crate::sensing::evidence::Modality;
 /// Marks the optional waiver. It precedes an `Option`, which starts with 0 or 1.
 const WAIVED_SCAN_TAG: u8 = 0x80;
 const SIGNED_OFF_TAG: u8 = 0x81;
+const STATED_ARRIVAL_TAG: u8 = 0x82;
+const LOAD_SINCE_TAG: u8 = 0x83;
 
 /// A visit's outstanding scanning work. Empty before cluster version 6.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -21,7 +23,7 @@ pub struct LaneWork {
     /// The lane that the scheduler advised, and when. Reset when that lane delivers a scan record, or when the
     /// container is called up to a lane.
     pub(crate) advised_lane: Option<(LaneId, Timestamp)>,
-    /// The log entry and time of an officer's rescan order. Cleared when the rescan completes or officers release or
+    /// The log entry and time of a rescan order. Cleared when the rescan completes or officers release or
     /// seize the container.
     pub(crate) rescan_order: Option<(EntryNo, Timestamp)>,
     pub(crate) completion: Option<Arc<EvidenceCompletion>>,
@@ -31,12 +33,18 @@ pub struct LaneWork {
     pub(crate) waived_scan: Option<Arc<WaivedScan>>,
     /// The due sensors that had not measured the container when officers released it.
     pub(crate) signed_off: Vec<Modality>,
+    /// The time that a report states for the latest arrival. From cluster version 8.
+    pub(crate) stated_arrival: Option<Timestamp>,
+    /// Earlier scans may show another load. From cluster version 8.
+    pub(crate) load_since: Option<Timestamp>,
 }
 
 impl Canonical for LaneWork {
     fn put(&self, out: &mut Vec<u8>) {
         put_tagged(WAIVED_SCAN_TAG, &self.waived_scan, out);
         put_tagged(SIGNED_OFF_TAG, &self.signed_off, out);
+        put_tagged(STATED_ARRIVAL_TAG, &self.stated_arrival, out);
+        put_tagged(LOAD_SINCE_TAG, &self.load_since, out);
         self.advised_lane.put(out);
         self.rescan_order.put(out);
         self.completion.put(out);
@@ -47,6 +55,8 @@ impl Canonical for LaneWork {
         Ok(Self {
             waived_scan: take_tagged(WAIVED_SCAN_TAG, "waived scan", from)?,
             signed_off: take_tagged(SIGNED_OFF_TAG, "signed-off sensors", from)?,
+            stated_arrival: take_tagged(STATED_ARRIVAL_TAG, "stated arrival", from)?,
+            load_since: take_tagged(LOAD_SINCE_TAG, "time of the load", from)?,
             advised_lane: Canonical::take(from)?,
             rescan_order: Canonical::take(from)?,
             completion: Canonical::take(from)?,
@@ -85,7 +95,7 @@ impl Inspection {
         self.stage == Stage::UnderReview && self.visit.stops.is_empty() && self.radiation_alarm().is_none()
     }
 
-    /// Whether an officer has ordered a rescan that is not complete yet.
+    /// Whether a rescan is ordered and not complete yet.
     pub fn has_rescan_order(&self) -> bool {
         self.visit.lane_work.rescan_order.is_some()
     }

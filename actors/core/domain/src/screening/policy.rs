@@ -248,7 +248,9 @@ impl Policy {
 
     /// Returns the minimum cluster version that supports this policy.
     pub fn min_version(&self) -> Version {
-        if self.differences.iter().any(|(kind, _)| *kind == Difference::Reloaded) {
+        if self.response_to(Difference::Bill).is_some() {
+            return Version::V8;
+        } else if self.response_to(Difference::Reloaded).is_some() {
             return Version::V6;
         }
         let modalities = self.referenced_modalities().map(|(_, modality)| modality);

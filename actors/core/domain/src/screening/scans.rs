@@ -107,7 +107,7 @@ pub enum ScanFlaw {
     Copy,
     /// No file produced evidence, or an X-ray view is missing.
     Unreadable,
-    /// The scan was captured before this visit.
+    /// The scan was captured before this visit, or before its load changed.
     TooOld,
     /// The capture time is in the future.
     Future,
@@ -463,7 +463,8 @@ impl Inspection {
             .scans
             .iter()
             .filter(|other| other.scan.has_same_image_as(&recorded.scan));
-        let same_image = similar.filter(|other| !(may_be_rescan && other.before_referral) || is_exact_copy(other));
+        let is_replaced = |other: &RecordedScan| (may_be_rescan && other.before_referral) || self.precedes_load(other);
+        let same_image = similar.filter(|other| !is_replaced(other) || is_exact_copy(other));
         same_image
             .min_by_key(|other| other.scan.captured_at)
             .unwrap_or(recorded)
@@ -472,7 +473,8 @@ impl Inspection {
     /// Returns the reason why a scan cannot satisfy this visit's selection, if any. A live pass is a copy only if all
     /// its evidence is.
     pub fn flaw_of(&self, recorded: &RecordedScan) -> Option<ScanFlaw> {
-        let visit_start = self.visit.arrival.map_or(self.ready_at, |arrival| arrival.at);
+        let reported_at = self.visit.arrival.map_or(self.ready_at, |arrival| arrival.at);
+        let visit_start = self.visit.lane_work.stated_arrival.unwrap_or(reported_at);
         let first = self.first_submission(recorded);
         let lead_ms = visit_start.millis_since(first.scan.captured_at);
         let has_gated_in = || {
@@ -511,7 +513,7 @@ impl Inspection {
             ),
             (is_other_terminal, ScanFlaw::OtherTerminal),
             (recorded.scan.is_damaged(), ScanFlaw::Damaged),
-            (is_early, ScanFlaw::TooOld),
+            (is_early || self.precedes_load(first), ScanFlaw::TooOld),
             (first.before_referral, ScanFlaw::BeforeReferral),
             (
                 recorded.scan.captured_at.millis_since(recorded.at) > MAX_DEVICE_CLOCK_SKEW_MS,
@@ -622,7 +624,10 @@ impl Inspection {
     /// Returns whether an automatic release used a scan that is too old for the arrival time reported later.
     pub(crate) fn is_released_on_outdated_scan(&self) -> bool {
         let is_automatic = self.stage == Stage::Released && self.adjudications.is_empty();
-        let is_old = |scan| self.conclusion_uses_scan(scan) && self.flaw_of(scan) == Some(ScanFlaw::TooOld);
+        // A scan of an earlier load has been repeated, or the container would not be released.
+        let is_old = |scan| {
+            self.conclusion_uses_scan(scan) && self.flaw_of(scan) == Some(ScanFlaw::TooOld) && !self.precedes_load(scan)
+        };
         is_automatic
             && self.visit.arrival.is_some()
             && self.visit.transferred.is_none()

@@ -156,7 +156,10 @@ fn manifest_takes_precedence_over_plans() {
     let logged = Vec::from_iter(port.leaves[log_size_before..].iter().map(|leaf| leaf.event.kind()));
     // The three events record the new mass, the plan (as a report) and its cancellation.
     assert_eq!(logged, ["announced_again", "reported", "announced_again"]);
-    assert_eq!((declared_load(&port).1, port.stage(CONTAINER)), (18, Stage::Released));
+    assert_eq!(
+        (declared_load(&port).1, port.profile_and_select(CONTAINER)),
+        (18, Stage::Released)
+    );
     declare(&mut port, stowage_plan("P2", 30), Revision::Original).unwrap();
     assert!(
         port.case(CONTAINER)

@@ -489,13 +489,13 @@ fn exit_reported_by_wrong_terminal_raises_alarm_and_keeps_the_visit() {
     // `free` is whether the container was cleared to leave.
     let (before, inspection, free) = (port.case(CONTAINER), None, false);
     assert_eq!(exit(&mut port, "system/south"), Ok(Answer::Exit { inspection, free }));
-    assert_eq!(port.ledger.release_blockers(&port.case(CONTAINER)), [Blocker::Doubt]);
+    assert!(port.ledger.may_leave(&port.case(CONTAINER)));
     assert!(
         alarm(&port, &AlarmKey::Exit(id(CONTAINER)))
             .unwrap()
             .contains("system/south")
     );
-    let (inspection, free) = (Some(before.no), false);
+    let (inspection, free) = (Some(before.no), true);
     assert_eq!(exit(&mut port, "system/north"), Ok(Answer::Exit { inspection, free }));
     port.assert_consistent();
 }

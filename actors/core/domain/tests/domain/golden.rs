@@ -1093,7 +1093,7 @@ fn cluster_command(index: usize) -> Option<(&'static str, ClusterCommand)> {
         ClusterCommand::AdvanceWebhooks { .. } | ClusterCommand::SuspendWebhook { .. } => {
             unreachable!("pinned in webhooks.rs")
         }
-        ClusterCommand::ExpireHouseBills { .. } => unreachable!("pinned in visits/house_bills.rs"),
+        ClusterCommand::ExpireWaits { .. } => unreachable!("pinned in visits/house_bills.rs"),
         ClusterCommand::Allocation(_) => unreachable!("pinned in scans/image_review.rs"),
         ClusterCommand::ReanalyseScan { .. } | ClusterCommand::LapseVisit { .. } => unreachable!("pinned in scans.rs"),
         ClusterCommand::ScannerHeartbeat { .. } => unreachable!("pinned in scans/lanes.rs"),

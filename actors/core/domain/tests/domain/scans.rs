@@ -218,7 +218,7 @@ fn align_all(port: &mut Port) {
 }
 
 /// Runs profiling, reanalysis, selection and conclusion, and returns the resulting stage.
-fn run_pipeline(port: &mut Port, container: &str) -> Stage {
+pub(crate) fn run_pipeline(port: &mut Port, container: &str) -> Stage {
     port.profile(container);
     while let case = port.case(container)
         && let Some(recorded_scan) = case.scan_to_reanalyse()

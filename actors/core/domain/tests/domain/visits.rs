@@ -5,18 +5,21 @@
 //! stop is a hold that an agency places on a container or a bill, and a find is contraband discovered in an
 //! examination.
 
+mod awaited;
 mod bills;
 mod bulk_operations;
 mod free_text;
 mod growth;
 mod house_bills;
 mod late;
+mod load_changes;
 mod month;
 mod recovery;
 mod rejections;
 mod releases;
 mod reports;
 mod retraction;
+mod way_out;
 
 use std::collections::BTreeSet;
 

@@ -36,6 +36,9 @@ const EMPTY_WORDS: [&str; 10] = [
     "GENERAL",
 ];
 
+/// The words next to "seal" in a remark that reports its damage.
+const SEAL_DAMAGE_WORDS: [&str; 5] = ["BROKEN", "DAMAGED", "MISSING", "CUT", "TAMPERED"];
+
 /// How far an empty container may exceed its assumed tare, in grams. Allows for tanks and flat racks.
 const TARE_MARGIN_G: u64 = 3_000_000;
 
@@ -82,10 +85,39 @@ pub(super) struct Equipment {
     pub(super) notes: Notes,
 }
 
+/// Returns whether a segment says that a seal is damaged, missing or broken: by its condition (code list 4517), or in a
+/// remark about damage.
+fn reports_damaged_seal(segment: &Segment<'_>) -> bool {
+    match (segment.tag(), segment.peek(0, 0)) {
+        ("SEL", _) => matches!(segment.peek(2, 0), "2" | "3" | "4"),
+        ("FTX", "DAR") => {
+            let text = segment.peek_free_text().to_ascii_uppercase();
+            let words = Vec::from_iter(
+                text.split(|c: char| !c.is_ascii_alphanumeric())
+                    .filter(|word| !word.is_empty()),
+            );
+            let is_seal = |word: &str| matches!(word, "SEAL" | "SEALS");
+            let is_damage = |word: &str| SEAL_DAMAGE_WORDS.contains(&word);
+            // A door's rubber gasket is called a seal too.
+            let is_gasket = words.iter().any(|word| matches!(*word, "RUBBER" | "GASKET"))
+                || words.windows(2).any(|pair| pair[0] == "DOOR" && is_seal(pair[1]));
+            let mut pairs = words.windows(2);
+            !is_gasket
+                && pairs
+                    .any(|pair| (is_seal(pair[0]) && is_damage(pair[1])) || (is_damage(pair[0]) && is_seal(pair[1])))
+        }
+        _ => false,
+    }
+}
+
 impl Equipment {
     /// Processes one segment of the equipment group.
     pub(super) fn process_segment(&mut self, segment: &Segment<'_>, message_type: MessageType, ports: LocalPorts<'_>) {
         collect_bills(segment, &mut self.bills);
+        if !self.empty && reports_damaged_seal(segment) {
+            let detail = detail!("edifact-seal-damaged");
+            self.notes.add_finding(FindingCode::SealBroken, "SEL", detail);
+        }
         match (segment.tag(), segment.qualifier()) {
             ("EQD", qualifier) => {
                 self.segment = segment.position;

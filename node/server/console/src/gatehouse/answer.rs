@@ -1,7 +1,7 @@
 //! Turns a container's instruction into go or stop. It uses only the terminal service, which returns no reasons.
 
 use portcullis_proto::v1 as pb;
-use portcullis_proto::v1::container_instruction::Action;
+use portcullis_proto::v1::container_instruction::{Action, WayOut};
 use portcullis_proto::v1::terminal_service_client::TerminalServiceClient;
 use tonic::Status;
 
@@ -61,6 +61,9 @@ impl Answer {
             }
             (Action::UnknownContainer, _) => (Stop, say!("gatehouse-unknown")),
             _ if is_other_visit => (Stop, say!("gatehouse-other-visit")),
+            (action, _) if response.truck_must_wait && (action == Action::Leave || !destination.is_empty()) => {
+                (Stop, say!("gatehouse-other-container"))
+            }
             _ if !destination.is_empty() => (Go, say!("gatehouse-move", destination = destination)),
             (Action::GoToLane | Action::ScanAgain, _) if response.observe_only => {
                 (Observing, say!("gatehouse-own-procedure-scan"))
@@ -68,6 +71,7 @@ impl Answer {
             (action, _) if action == Action::OwnProcedure || response.observe_only => {
                 (Observing, say!("gatehouse-own-procedure"))
             }
+            (Action::Leave, _) if instruction.way_out() == WayOut::Sea => (Stop, say!("gatehouse-only-by-sea")),
             (Action::Leave, _) => (Go, say!("gatehouse-released")),
             (Action::GoToLane | Action::ScanAgain, Some(lane)) => (Stop, say!("gatehouse-to-lane", lane = lane)),
             (Action::GoToLane | Action::ScanAgain, None) => (Stop, say!("gatehouse-to-scanner")),
@@ -140,6 +144,21 @@ mod tests {
             [Signal::Observing, Signal::Observing, Signal::Stop]
         );
         assert_eq!(answer("").visit, 0);
+    }
+
+    #[test]
+    fn a_release_is_a_stop_if_it_is_for_the_sea_or_the_truck_has_a_stopped_container() {
+        let mut by_sea = response(NUMBER, Action::Leave.into(), false);
+        by_sea.instruction.as_mut().unwrap().set_way_out(WayOut::Sea);
+        let shared_truck = pb::GetInstructionResponse {
+            truck_must_wait: true,
+            ..response(NUMBER, Action::Leave.into(), false)
+        };
+        for (response, words) in [(by_sea, "only on a vessel"), (shared_truck, "second container")] {
+            let answer = Answer::new(response, "");
+            assert_eq!(answer.signal, Signal::Stop);
+            assert!(answer.sentence.contains(words), "{}", answer.sentence);
+        }
     }
 
     #[test]

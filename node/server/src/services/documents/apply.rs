@@ -23,7 +23,7 @@ use tonic::Status;
 use super::bills::{is_applied_to_bill, report_joins};
 use super::omitted::cancel_omitted;
 use super::read::{Item, Message};
-use super::refusals::Refusals;
+use super::refusals::{Refusals, repeated_corrections};
 use crate::actor_ports::command_without_timestamp;
 use crate::services::{Core, RpcContext, write_error_status};
 
@@ -91,6 +91,7 @@ impl ApplyAttempt<'_> {
             }
         }
         self.apply_steps(steps, already_completed).await?;
+        self.end_waits(messages, already_completed).await?;
         self.report_refusals(Refusals::from_messages(self.submission, messages), already_completed)
             .await?;
         if messages
@@ -106,6 +107,16 @@ impl ApplyAttempt<'_> {
             true => Ok(()),
             false => self.write(end_marker_id, DocumentCommand::End).await,
         }
+    }
+
+    /// Ends the waits that a repeated document would have ended the first time.
+    async fn end_waits(&mut self, messages: &[Message], already_completed: bool) -> Result<(), Status> {
+        let (mut corrections, mut steps) = (repeated_corrections(self.submission, messages, self.ledger), Vec::new());
+        for (number, (wait, item)) in corrections.iter_mut().enumerate() {
+            let step = format!("again {wait} {number} {}", item.result.equipment_id);
+            steps.push((self.step_request_id(&step)?, item));
+        }
+        self.apply_steps(steps, already_completed).await
     }
 
     /// Raises the refused-document alarm and attaches the document's content to the visits that it references.

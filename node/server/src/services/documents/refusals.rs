@@ -5,6 +5,9 @@ use std::collections::BTreeSet;
 
 use portcullis_domain::command::{DocumentCommand, ReportCommand};
 use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::finding::{Finding, FindingCode};
+use portcullis_domain::id::InspectionNo;
+use portcullis_domain::ledger::Ledger;
 use portcullis_domain::packed::PackedManifest;
 use portcullis_domain::report::{Report, ReportKind};
 use portcullis_domain::visit::Collector;
@@ -18,6 +21,9 @@ use super::read::{Item, Message};
 pub(super) const TEST_MESSAGE: &str = "TEST_MESSAGE";
 /// Maximum number of containers listed in the alarm text.
 const MAX_LISTED_CONTAINERS: usize = 5;
+
+/// The supported EDIFACT messages that declare goods.
+const EDIFACT_MANIFESTS: [&str; 3] = ["CUSCAR", "IFCSUM", "IFTMCS"];
 
 /// The refused containers of a document.
 #[derive(Default)]
@@ -62,7 +68,8 @@ impl Refusals {
                 }
                 refusals.reasons.insert(refusal.reason.clone());
                 if let Ok(equipment) = EquipmentId::new(&item.result.equipment_id) {
-                    refusals.add(submission, &equipment, &refusal.reason, item.content.clone());
+                    let format = edifact_format(submission, message.header.r#type.as_bytes());
+                    refusals.add(submission, &equipment, &refusal.reason, format, item.content.clone());
                 }
             }
         }
@@ -75,16 +82,27 @@ impl Refusals {
         if let Some(fault) = GatewayFault::from_rejected_file(&submission.content) {
             refusals.gateway_fault = Some(describe_fault(fault, &submission.content));
         } else if !portcullis_edifact::is_test(&submission.content) {
+            let format = edifact_format(submission, &submission.content);
             for equipment in portcullis_documents::container_numbers(&submission.content) {
-                refusals.add(submission, &equipment, "UNREADABLE", None);
+                refusals.add(submission, &equipment, "UNREADABLE", format, None);
             }
             refusals.reasons.insert("UNREADABLE".to_owned());
         }
         refusals
     }
 
-    fn add(&mut self, submission: &Submission, equipment: &EquipmentId, reason: &str, content: Option<PackedManifest>) {
+    /// Adds a container's report. `format` tells the ledger which correction to wait for if there is no `content`.
+    fn add(
+        &mut self,
+        submission: &Submission,
+        equipment: &EquipmentId,
+        reason: &str,
+        format: Option<&str>,
+        content: Option<PackedManifest>,
+    ) {
         let mut command = empty_report(submission, equipment.clone(), ReportKind::Refused, reason);
+        let finding = format.map(|format| Finding::new(FindingCode::DocumentRefused, format, reason));
+        command.findings.extend(finding);
         command.report.content = content
             .filter(|packed| portcullis_domain::manifest::Manifest::check(packed).is_ok())
             .unwrap_or_default();
@@ -99,6 +117,46 @@ impl Refusals {
         let refused = self.reasons.first().map(|_| format_summary(&reasons, &containers));
         refused.or_else(|| self.gateway_fault.clone())
     }
+}
+
+/// Returns a format of the kind of an EDIFACT submission's messages: a manifest if `text` names one, and otherwise a plan.
+/// No container waits for a plan, or for a message that Portcullis cannot read at all.
+fn edifact_format(submission: &Submission, text: &[u8]) -> Option<&'static str> {
+    // Without its zero bytes, UTF-16 reads as ASCII.
+    let text = Vec::from_iter(text.iter().filter(|byte| **byte != 0).map(u8::to_ascii_uppercase));
+    let occurs = |name: &str| text.windows(name.len()).any(|window| window == name.as_bytes());
+    portcullis_edifact::is_interchange(&submission.content).then(|| match EDIFACT_MANIFESTS.into_iter().any(occurs) {
+        true => "edifact/cuscar/",
+        false => "edifact/baplie/",
+    })
+}
+
+/// Returns a report for each container of a repeated file that now waits for such a document, with the number of its
+/// wait. A file is applied only once, but its repetition may replace a copy that was cut off.
+pub(super) fn repeated_corrections(
+    submission: &Submission,
+    messages: &[Message],
+    ledger: &Ledger,
+) -> Vec<(usize, Item)> {
+    let correction = |item: &Item| {
+        let content = item.content.as_ref().filter(|_| item.result.duplicate)?;
+        let case = ledger.inspection(InspectionNo(item.result.inspection?))?;
+        let wait = case.wait_ended_by(content)?;
+        let mut command = empty_report(submission, case.equipment.clone(), ReportKind::Document, "");
+        command.report.content = content.clone();
+        Some((
+            wait,
+            Item::new(&case.equipment, 0, &[], Some(DocumentCommand::Report(command))),
+        ))
+    };
+    let items = || messages.iter().flat_map(|message| &message.items);
+    // A file does not correct its own refused messages.
+    let refused = items().filter(|item| item.result.refusal.is_some());
+    let refused = BTreeSet::from_iter(refused.map(|item| &item.result.equipment_id));
+    items()
+        .filter(|item| !refused.contains(&item.result.equipment_id))
+        .filter_map(correction)
+        .collect()
 }
 
 fn format_summary(reasons: &str, containers: &[&str]) -> String {

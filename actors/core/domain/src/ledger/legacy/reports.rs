@@ -1,13 +1,17 @@
-//! Requests and the comparison of documents up to cluster version 5.
+//! Requests and the comparison of documents up to cluster version 7.
 
+use crate::base::detail::Detail;
 use crate::base::finding::Finding;
 use crate::base::version::Rule;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::ledger::Ledger;
 use crate::ledger::announcements::filter_unread_text_findings;
-use crate::ledger::reports::RequestContext;
+use crate::ledger::reports::{REPORTS_MAX, RequestContext};
 use crate::log::command::ExternalBody;
 use crate::log::outcome::Outcome;
+use crate::screening::inspection::Inspection;
+use crate::screening::policy::{Difference, Response};
+use crate::screening::report::{Report, ReportKind};
 
 impl Ledger {
     /// Applies a request without storing reports. Up to version 3, it had no side effects on the visit either.
@@ -32,6 +36,30 @@ impl Ledger {
     ) -> Option<bool> {
         self.before(Rule::ReleasesCoverOneLoad)?;
         Some(self.is_rule_active(Rule::ReportsAreReconciled) && self.is_harmless_against(new, old, None))
+    }
+
+    /// Up to version 7, a changed seal, mass or bill and a refused document were only noted by default.
+    pub(in crate::ledger) fn legacy_default_response(&self, difference: Difference) -> Option<Response> {
+        self.before(Rule::ReleasesFollowLoads)?;
+        let kinds = [
+            Difference::Seal,
+            Difference::Mass,
+            Difference::Refused,
+            Difference::Bill,
+        ];
+        kinds.contains(&difference).then_some(Response::Note)
+    }
+
+    /// Up to version 7, another terminal's refused document was stored with the visit, and could revoke its release.
+    pub(in crate::ledger) fn legacy_stores_foreign_report(&self, case: &Inspection, report: &Report) -> Option<bool> {
+        self.before(Rule::OnlyCustomsStopsForeignCargo)?;
+        Some(report.kind == ReportKind::Refused && case.reports.len() < REPORTS_MAX / 2)
+    }
+
+    /// Up to version 7, another terminal's report of an exit suspended the release.
+    pub(in crate::ledger) fn legacy_suspends_for_foreign_exit(&self, alarm_facts: &Detail) -> bool {
+        self.before(Rule::OnlyCustomsStopsForeignCargo).is_some()
+            && alarm_facts.find("exit-from-other-terminal").is_some()
     }
 
     /// Up to version 4, a reviewed finding did not count as new in another document.

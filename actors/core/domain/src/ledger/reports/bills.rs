@@ -122,11 +122,14 @@ impl Bills {
     /// Returns the cargo that may belong to a visit.
     pub(super) fn cargo_for(&self, no: InspectionNo) -> impl Iterator<Item = &BillCargo> {
         let stems = self.visits.get(&no).into_iter().flat_map(|visit| &visit.stems);
-        stems
-            .flat_map(|stem| {
-                self.cargo_by_stem
-                    .range((stem.clone(), EntryNo(0))..=(stem.clone(), EntryNo(u64::MAX)))
-            })
+        stems.flat_map(|stem| self.cargo_of(stem))
+    }
+
+    /// Returns the cargo that may be on a bill.
+    pub(super) fn cargo_of<'a>(&'a self, bill: &BillNo) -> impl Iterator<Item = &'a BillCargo> + use<'a> {
+        let keys = (stem(bill), EntryNo(0))..=(stem(bill), EntryNo(u64::MAX));
+        self.cargo_by_stem
+            .range(keys)
             .filter_map(|((_, id), ())| self.cargo.get(id))
     }
 

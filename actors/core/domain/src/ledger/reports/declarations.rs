@@ -70,7 +70,7 @@ impl Ledger {
                         .compare_report(&report.content, None, request.source.as_str());
                 let findings = [
                     self.findings_for_differences(differences, false),
-                    self.unread_text_findings(open, Some(&report.content), &announcement.findings),
+                    self.blocking_document_findings(open, Some(&report.content), &announcement.findings),
                 ];
                 self.log_report(request, open, report, findings.concat());
                 return self.apply_decision(request.by.clone(), Decision::no_change(Answer::Done), request.leaves);
@@ -150,7 +150,9 @@ impl Ledger {
         let port = &new.routing.discharge_port;
         let is_route_hidden_from_rules =
             is_stored && !new.has_details() && !port.is_empty() && after.routing().discharge_port != *port;
-        if is_new || is_route_hidden_from_rules || (before.unresolved_refusal().is_some() && new.has_document()) {
+        let may_correct_refusal = (before.unresolved_refusal().is_some() && new.has_document())
+            || after.open_waits().any(|wait| wait.input.is_supplied_by(new));
+        if is_new || is_route_hidden_from_rules || may_correct_refusal {
             let new_findings = after.findings.get(before.findings.len()..).unwrap_or_default();
             events.extend(self.store_report_events(after, report, new_findings));
         }
@@ -229,7 +231,7 @@ impl Ledger {
             source.as_str(),
         );
         findings.extend(self.findings_for_differences(differences, false));
-        findings.extend(self.unread_text_findings(open, Some(&new), &announcement.findings));
+        findings.extend(self.blocking_document_findings(open, Some(&new), &announcement.findings));
         let event = self.new_findings_event(open, findings.clone());
         let response = Answer::Announced {
             inspection: open.no,

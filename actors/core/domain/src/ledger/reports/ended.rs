@@ -128,7 +128,10 @@ impl Ledger {
             return self.apply_decision(request.by.clone(), Decision::no_change(answer), request.leaves);
         }
         let cause = self.late_stop_reason(visit, &report, revision, request.source);
-        let cause = cause.or(unread.map(|_| detail!("late-unread-text")));
+        let seal = self.damaged_seal_finding(new, document_findings);
+        let cause = cause
+            .or(seal.map(|finding| detail!("late-contradiction", finding = finding.to_detail())))
+            .or(unread.map(|_| detail!("late-unread-text")));
         let event = reported_event(Some(inspection), equipment, report);
         let outcome = self.apply_decision(
             request.by.clone(),

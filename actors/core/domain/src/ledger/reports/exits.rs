@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use super::ended::TIME_ZONE_MARGIN_MS;
-use super::{REPORTS_MAX, RequestContext, is_duplicate, reported_event};
+use super::{RequestContext, is_duplicate, reported_event};
 use crate::base::detail::Detail;
 use crate::base::finding::Finding;
 use crate::base::id::{Digest, Principal, TerminalId, Timestamp};
@@ -20,11 +20,11 @@ use crate::ledger::exits::{DUPLICATE_EXIT_WINDOW_MS, is_exit_allowed};
 use crate::ledger::unreleased_exits::{at_gate, unreleased_exit};
 use crate::ledger::validation::{check_reason, invalid_field};
 use crate::ledger::visits::EndedVisit;
-use crate::ledger::{Decision, Ledger, RESPONSE_RETENTION_MS};
+use crate::ledger::{Decision, Ledger, RESPONSE_RETENTION_MS, way_out};
 use crate::log::command::{ReportCommand, Revision};
-use crate::log::event::{Actor, Event};
+use crate::log::event::Event;
 use crate::log::outcome::{Answer, Outcome};
-use crate::screening::comparison::{Discrepancy, is_plausibly_empty};
+use crate::screening::comparison::{Discrepancy, Implication, is_plausibly_empty};
 use crate::screening::inspection::Inspection;
 use crate::screening::policy::Difference;
 use crate::screening::report::{RecordedReport, Report, ReportKind, possible_bills};
@@ -56,9 +56,11 @@ impl Ledger {
         }
         let mut answer = Answer::Done;
         let open = self.non_simulated_visit(&equipment);
-        // Another terminal must not be able to exhaust the visit's report limit.
-        let has_room = |case: &Inspection| report.kind == ReportKind::Refused && case.reports.len() < REPORTS_MAX / 2;
-        match open.filter(|case| has_room(case) || !self.is_limited_to_other_terminals(request.principal, case)) {
+        let may_report = |case: &Inspection| {
+            !self.is_limited_to_other_terminals(request.principal, case)
+                || self.legacy_stores_foreign_report(case, &report) == Some(true)
+        };
+        match open.filter(|case| may_report(case)) {
             None => self.log_before(request, reported_event(None, &equipment, report)),
             Some(case) => {
                 let mut differences = Vec::new();
@@ -99,11 +101,15 @@ impl Ledger {
                     inspection: case.no,
                     known: true,
                 };
-                if case.reports.last().is_none_or(|last| *last.report != report) {
+                let wait = self.refusal_wait(&case, &report, &findings);
+                // Two unreadable files give the same report, although the second may follow a correction.
+                let is_new_wait = wait.as_ref().is_some_and(|wait| !case.still_waits_for(&wait.field));
+                if is_new_wait || case.reports.last().is_none_or(|last| *last.report != report) {
                     let findings = [
                         self.findings_for_differences(differences, false),
-                        self.unread_text_findings(&case, Some(&report.content), &findings),
+                        self.blocking_document_findings(&case, Some(&report.content), &findings),
                     ];
+                    let findings = [Vec::from_iter(wait), findings.concat()];
                     self.log_report(request, &case, report, findings.concat());
                 }
             }
@@ -139,8 +145,7 @@ impl Ledger {
             .cloned()
     }
 
-    /// Logs a report and its findings. The findings are attributed to the cluster, so that the sender is not recorded
-    /// as one of the systems that announced the container.
+    /// Logs a report and its findings.
     pub(super) fn log_report(
         &mut self,
         request: &mut RequestContext<'_>,
@@ -151,14 +156,9 @@ impl Ledger {
         for event in self.store_report_events(case, report, &findings) {
             self.log_before(request, event);
         }
-        if let Some(event) = self
-            .cases
-            .get(case.no)
-            .and_then(|case| self.new_findings_event(case, findings))
-        {
-            self.apply_decision(Actor::Cluster, Decision::event(event), request.leaves);
-            self.advance_command_number();
-        }
+        let case = self.cases.get(case.no);
+        let event = case.and_then(|case| self.new_findings_event(case, findings));
+        self.log_findings_before(request, event);
     }
 
     fn apply_exit(&mut self, request: &mut RequestContext<'_>, command: ReportCommand) -> Outcome {
@@ -340,6 +340,12 @@ impl Ledger {
         let (mut context, routing) = (self.comparison_context(case), case.routing());
         context.is_selection_final = true;
         let mut differences = context.compare_report(&report.content, None, request.source.as_str());
+        // A loading report is often the first to state an export's verified mass.
+        let is_verified_mass =
+            |item: &&mut Discrepancy| report.kind == ReportKind::Loading && item.kind == Difference::Mass;
+        for difference in differences.iter_mut().filter(is_verified_mass) {
+            difference.implication = Implication::None;
+        }
         differences.extend(land_exit_difference(&routing, &report).filter(|_| !is_permitted && !case.manifest.empty));
         let decided_at = case
             .adjudications
@@ -373,7 +379,7 @@ impl Ledger {
             );
         }
         let mut findings = self.findings_for_differences(differences, true);
-        findings.extend(self.unread_text_findings(case, Some(&report.content), document_findings));
+        findings.extend(self.blocking_document_findings(case, Some(&report.content), document_findings));
         let rules_before = self.matching_rules(case);
         self.log_report(request, case, report, findings);
         // Targeting rules normally run when a container's checks are selected. That never happens after an exit, so
@@ -415,17 +421,8 @@ impl Ledger {
 
 /// Returns a difference if a load that should leave by sea leaves through the gate.
 pub(super) fn land_exit_difference(routing: &Routing, report: &Report) -> Option<Discrepancy> {
-    match routing
-        .direction
-        .filter(|_| report.kind == ReportKind::GateOut && !report.content.empty)?
-    {
-        Direction::Transhipment => Some(Discrepancy::observed(
-            Difference::Diversion,
-            detail!("exit-transhipment-by-land"),
-        )),
-        Direction::Export => Some(Discrepancy::observed(Difference::Route, detail!("exit-export-by-land"))),
-        Direction::Import | Direction::RemainingOnBoard => None,
-    }
+    let is_by_land = report.kind == ReportKind::GateOut && !report.content.empty;
+    way_out::land_exit_difference(routing.direction).filter(|_| is_by_land)
 }
 
 /// Returns whether a report repeats or corrects a known exit. Pass `now` only if the container has no open visit or

@@ -3,6 +3,7 @@
 use crate::base::finding::Finding;
 use crate::freight::equipment::EquipmentId;
 use crate::freight::goods_text::intake;
+use crate::freight::house_bills;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::ledger::Ledger;
 use crate::log::command::{DocumentCommand, ExternalBody};
@@ -19,6 +20,9 @@ impl Ledger {
         };
         if self.legacy_read_goods_text(manifest, findings, &mut salt).is_some() {
             return;
+        }
+        if self.awaits_missing_input() {
+            house_bills::mark_groupage(manifest);
         }
         let (original, original_findings) = (manifest.clone(), findings.clone());
         intake::apply(manifest, findings, salt);
@@ -71,8 +75,9 @@ impl Ledger {
 impl ExternalBody {
     /// Returns whether [`Ledger::read_goods_text`] may change the command. This test needs no ledger.
     pub fn has_goods_text_to_read(&mut self) -> bool {
-        self.manifest_mut()
-            .is_some_and(|(_, manifest, _)| intake::has_work(manifest))
+        self.manifest_mut().is_some_and(|(_, manifest, _)| {
+            intake::has_work(manifest) || !house_bills::groupage_bills(manifest).is_empty()
+        })
     }
 
     /// Returns the manifest that the command declares or reports, with its container and findings.

@@ -95,6 +95,9 @@ impl Ledger {
         within_ms: Option<u64>,
         reason: String,
     ) {
+        if self.has_ways_out() {
+            self.reconciliation.last_standing_permit_change = Some(position.entry);
+        }
         let standing = &mut self.reconciliation.permits.standing;
         match (within_ms, actor) {
             (Some(within_ms), Actor::External { principal, .. }) => standing.insert(

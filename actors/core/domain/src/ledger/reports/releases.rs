@@ -10,9 +10,11 @@ use imbl::{OrdMap, OrdSet};
 
 use crate::base::codec::canonical;
 use crate::base::detail::legacy;
+use crate::base::finding::{Finding, FindingCode};
 use crate::base::id::{InspectionNo, Timestamp};
 use crate::freight::routing::ArrivalMode;
 use crate::ledger::Ledger;
+use crate::ledger::announcements::is_changeable;
 use crate::ledger::exits::{DUPLICATE_EXIT_WINDOW_MS, is_cleared};
 use crate::log::event::Event;
 use crate::screening::comparison::Baseline;
@@ -21,6 +23,9 @@ use crate::screening::inspection::{Inspection, Ruling, Stage};
 use crate::screening::scans::RecordedScan;
 use crate::screening::visit::Closure;
 use crate::sensing::evidence::Modality;
+
+/// Part of a log entry that replays derive again, so it must never change.
+const RESCAN_REASON: &str = "the load may have changed since its scan";
 
 /// The load baselines and early exits of open visits. Cloning is O(1).
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -31,9 +36,11 @@ pub(in crate::ledger) struct Releases {
     /// The inspections that have an early exit and have just changed, so they may now be released. Empty between
     /// commands.
     to_recheck: OrdSet<InspectionNo>,
+    /// The inspections whose load has changed since their decision. Empty between commands.
+    outdated: OrdSet<InspectionNo>,
 }
 
-canonical!(struct Releases { baselines, early_exits } besides { to_recheck });
+canonical!(struct Releases { baselines, early_exits } besides { to_recheck, outdated });
 
 /// A reported exit without a release. It is tracked until the container has returned and been scanned or examined
 /// again.
@@ -129,6 +136,53 @@ impl Ledger {
         if let Some(baseline) = baseline {
             self.reconciliation.releases.set_baseline(no, baseline);
         }
+    }
+
+    /// Queues an inspection for [`Self::next_load_change_event`] if it was decided on an earlier load. An arrival changes
+    /// no load, and only shows that a scan was too early.
+    pub(in crate::ledger) fn track_load_change(&mut self, no: InspectionNo, is_arrival: bool) {
+        let is_outdated = |case: &Inspection| match case.conclusion {
+            Some(_) => case.was_decided_on_earlier_load(),
+            None => !is_arrival && case.stage == Stage::Released && !is_changeable(case),
+        };
+        let case = self
+            .cases
+            .get(no)
+            .filter(|case| case.visit.lane_work.load_since.is_some());
+        if case.is_some_and(|case| is_outdated(case)) {
+            self.reconciliation.releases.outdated.insert(no);
+        }
+    }
+
+    /// Returns the next event that sends a changed load back to the lane, or to the officer, that had decided on it. An
+    /// observe-only lane's result was no release, and an exercise has no truck.
+    pub(in crate::ledger) fn next_load_change_event(&mut self) -> Option<Event> {
+        while let Some(no) = self.reconciliation.releases.outdated.remove_min() {
+            let is_exempt = |case: &Inspection| {
+                case.has_rescan_order() || case.rollout.observed || case.is_exercise() || case.stage == Stage::Seized
+            };
+            let Some(case) = self.cases.get(no).filter(|case| !is_exempt(case)) else {
+                continue;
+            };
+            let (inspection, equipment) = (no, case.equipment.clone());
+            return Some(match case.conclusion {
+                Some(_) => Event::RescanOrdered {
+                    inspection,
+                    equipment,
+                    reason: RESCAN_REASON.to_owned(),
+                },
+                None => Event::Disputed {
+                    inspection,
+                    equipment,
+                    findings: vec![Finding::typed(
+                        FindingCode::PlanDiffers,
+                        "visit",
+                        detail!("load-changed-after-release"),
+                    )],
+                },
+            });
+        }
+        None
     }
 
     /// Updates the early exit state. Must be called before `event` is applied.

@@ -66,7 +66,7 @@ impl Ledger {
             matches!(
                 blocker,
                 Manifest | HouseBills | Arrival | Screening | Scan | ImageReview | UnreadText | UnreleasedExit
-            )
+            ) || *blocker == Blocker::AwaitedInput
         };
         // A container without a manifest has no selection yet, so evaluate the rules here.
         let matches_rule = self.rules().any(|(_, rule)| {

@@ -103,7 +103,7 @@ impl Ledger {
         }
         match *event {
             Event::ScanRecorded { inspection, .. } => {
-                if self.cases.get(inspection).is_some_and(|case| case.is_unidentified()) {
+                if self.cases.get(inspection).is_some_and(|case| case.is_unannounced()) {
                     state.alarms_to_recheck.insert(inspection);
                 }
             }
@@ -156,7 +156,8 @@ impl Ledger {
     }
 }
 
-/// Whether the case has a radiation alarm that is neither assigned to a container nor decided.
+/// Whether the case has a radiation alarm that is neither decided nor assigned to an announced container. A valid
+/// number that nobody has announced may be a misread one.
 fn has_unowned_alarm(case: &Inspection) -> bool {
-    case.is_unidentified() && !matches!(case.stage, Stage::Released | Stage::Seized) && case.radiation_alarm().is_some()
+    case.is_unannounced() && !matches!(case.stage, Stage::Released | Stage::Seized) && case.radiation_alarm().is_some()
 }

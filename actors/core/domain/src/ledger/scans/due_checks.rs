@@ -7,11 +7,12 @@ use crate::log::event::Event;
 use crate::screening::inspection::{Inspection, Stage};
 
 impl Ledger {
-    /// Queues a changed inspection for [`Self::next_due_check_event`] if it has begun or ceased to wait for its lane.
-    pub(in crate::ledger) fn track_due_checks(&mut self, no: InspectionNo, awaited_lane: bool) {
+    /// Queues a changed inspection for [`Self::next_due_check_event`] if it has begun or ceased to wait for its lane
+    /// or for missing input.
+    pub(in crate::ledger) fn track_due_checks(&mut self, no: InspectionNo, was_suspended: bool) {
         let has_changed = |case: &Inspection| match case.lacks_due_check() {
             true => case.stage == Stage::Released,
-            false => awaited_lane,
+            false => was_suspended,
         };
         if self.cases.get(no).is_some_and(|case| has_changed(case)) {
             self.scans.traffic.due_checks.insert(no);
@@ -50,13 +51,21 @@ impl Ledger {
         })
     }
 
-    /// Whether a case is stopped and needs an officer, as opposed to an analyst, a due record or another scan.
+    /// Whether a case is stopped and needs an officer, as opposed to an analyst, a due record, a document or another
+    /// scan.
     pub fn awaits_officer(&self, case: &Inspection, now: Timestamp) -> bool {
         let awaits_lane = || {
             case.awaits_only_due_checks()
                 && (self.awaits_records(case, now)
                     || (case.awaits_rescan() && self.can_fill_gaps_on(case, |lane| lane.open)))
         };
-        matches!(case.stage, Stage::UnderReview | Stage::Held) && !case.awaits_only_analyst() && !awaits_lane()
+        let awaits_port = || {
+            case.awaits_only_input_or_rescan()
+                && (!case.awaits_rescan() || self.can_fill_gaps_on(case, |lane| lane.open))
+        };
+        matches!(case.stage, Stage::UnderReview | Stage::Held)
+            && !case.awaits_only_analyst()
+            && !awaits_lane()
+            && !awaits_port()
     }
 }

@@ -80,7 +80,7 @@ impl Ledger {
     fn suspend_for_alarm(&mut self, alarm: &AlarmKey, facts: &Detail) {
         let (containers, detail) = match alarm {
             _ if self.only_observes(None) => return,
-            AlarmKey::Exit(container) if facts.find("exit-from-other-terminal").is_some() => {
+            AlarmKey::Exit(container) if self.legacy_suspends_for_foreign_exit(facts) => {
                 (vec![container.clone()], detail!("doubt-exit-elsewhere", alarm))
             }
             AlarmKey::Refused(_) if facts.id() == "personal-store-refused-change" => {

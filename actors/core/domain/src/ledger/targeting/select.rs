@@ -486,6 +486,7 @@ impl Ledger {
                     false,
                     draft.added.review || case.targeting.review_due
                 );
+                let review = review || (!case.is_exercise() && self.lacks_partner_answer(&draft.selection));
                 let examine = draft.added.examine || mutant!(SelectionLowered, false, case.targeting.examination_due);
                 self.stage_for_controls(case, needs_lane, review, examine || on_hold)
             }

@@ -93,7 +93,7 @@ impl Ledger {
     /// reference links it to the visit. A document of another kind, such as the declaration after a manifest, is
     /// routine. Once the release is no longer trusted, [`Self::dispute_late_announcement`] applies instead.
     pub(in crate::ledger) fn may_be_next_load_ungated(&self, open: &Inspection, new: &PackedManifest) -> bool {
-        if open.stage != Stage::Released
+        if !(open.stage == Stage::Released || open.awaits_only_input_or_rescan())
             || !(PRESUMED_STAY_MS..=self.release_trusted_ms(open, new)).contains(&self.idle_ms(open))
         {
             return false;

@@ -15,6 +15,7 @@ use crate::ledger::validation::{check_reason, refuse};
 use crate::ledger::{Decision, Ledger};
 use crate::log::event::Event;
 use crate::log::outcome::Answer;
+use crate::screening::fusion::MAX_DEVICE_CLOCK_SKEW_MS;
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::{Difference, Response};
 use crate::screening::visit::{Collector, IdentityCheck, TRANSIT_MAX_MS};
@@ -40,6 +41,8 @@ pub(super) struct RoutingReport {
     pub(super) is_rollover: bool,
     /// Whether the source is a document, which can arrive hours after the move that it reports.
     pub(super) may_be_late: bool,
+    /// The time that the source states for the move.
+    pub(super) moved_at: Option<Timestamp>,
 }
 
 impl Ledger {
@@ -68,6 +71,7 @@ impl Ledger {
             ready_at: None,
             is_rollover: false,
             may_be_late: false,
+            moved_at: None,
         };
         Ok(Decision {
             event: self.moved_event(case, &report),
@@ -160,7 +164,10 @@ impl Ledger {
             ready_at,
             ..Amendment::default()
         };
-        let routing = routing_update(case, report).filter(|_| !in_transit || arrived.is_none());
+        let mut routing = routing_update(case, report).filter(|_| !in_transit || arrived.is_none());
+        if let stated_at @ Some(_) = self.stated_arrival_time(case, report, arrived) {
+            routing.get_or_insert_default().details.moved_at = stated_at;
+        }
         let planned_mass_g = self.legacy_planned_mass_g(case, report.planned_mass_g);
         let has_changes =
             planned_mass_g.is_some() || routing.is_some() || arrived.is_some() || amendment != Amendment::default();
@@ -173,6 +180,24 @@ impl Ledger {
             planned_mass_g,
             released: case.stage == Stage::Released,
         })
+    }
+
+    /// Returns the time that `report` states for the new arrival, or for the known one if that has none. A time after the
+    /// first report of that arrival is in another time zone, or wrong.
+    fn stated_arrival_time(
+        &self,
+        case: &Inspection,
+        report: &RoutingReport,
+        new_arrival: Option<ArrivalMode>,
+    ) -> Option<Timestamp> {
+        let known = case.visit.arrival.filter(|known| {
+            report.routing.arrived == Some(known.mode)
+                && report.terminal.as_ref() == Some(&case.terminal)
+                && case.visit.lane_work.stated_arrival.is_none()
+        });
+        let reported_at = new_arrival.map(|_| self.now).or(known.map(|known| known.at))?;
+        let is_plausible = |at: &Timestamp| at.millis_since(reported_at) <= MAX_DEVICE_CLOCK_SKEW_MS;
+        report.moved_at.filter(|at| self.follows_loads() && is_plausible(at))
     }
 
     /// Detects an unreported exit: a container that enters through the gate after its discharge must have left the

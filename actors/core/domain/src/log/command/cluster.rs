@@ -242,8 +242,8 @@ pub enum ClusterCommand {
         /// The inspection.
         inspection: InspectionNo,
     },
-    /// Ends a container's wait for its house bills, which are overdue.
-    ExpireHouseBills {
+    /// Marks a container's missing house bills or other input as overdue.
+    ExpireWaits {
         /// The inspection.
         inspection: InspectionNo,
     },
@@ -288,7 +288,7 @@ canonical!(enum ClusterCommand {
     14 => SetDrawKey { public, secret, replaces },
     24 => SetLogKey { public, secret, endorsement, replaces },
     15 => ExpirePersonalData { records },
-    48 => ExpireHouseBills { inspection },
+    48 => ExpireWaits { inspection },
     26 => RecordFairness { policy, check },
     20 => AdvanceWebhooks { progress }, 21 => SuspendWebhook { name, run },
     75 => RecordMailSent { recipients, totals },

@@ -181,7 +181,7 @@ impl CommandBody {
                 | C::Restore { .. },
             ) => Version::V1,
             Self::External(ExternalCommand { body: E::User(_), .. }) => Version::V6,
-            Self::Cluster(C::ExpireHouseBills { .. }) => Version::V6,
+            Self::Cluster(C::ExpireWaits { .. }) => Version::V6,
             // Allowed at any version, because the node that restores a backup is the new cluster's only member.
             Self::Cluster(C::RestoreFrozen { .. }) => Version::V1,
             Self::External(ExternalCommand {

@@ -43,15 +43,21 @@ impl Inspection {
                 },
                 _,
             ) => {
+                let mut stated_at = None;
                 if let Some(routing) = routing {
                     let mut routing = Arc::unwrap_or_clone(routing);
+                    stated_at = routing.details.moved_at.take();
                     self.visit.reported.iter().for_each(|older| routing.fill_gaps(older));
                     self.visit.reported = Some(Arc::new(routing));
                 }
                 self.visit.planned_mass_g = planned_mass_g.or(self.visit.planned_mass_g);
                 if let Some(mode) = arrived {
                     self.visit.arrival = Some(Arrival { mode, at: position.at });
+                    self.visit.lane_work.stated_arrival = None;
                     self.end_transit(position, amendment.terminal.is_some());
+                }
+                if let Some(at) = stated_at {
+                    self.record_stated_arrival(at);
                 }
                 self.amend(position, amendment);
             }

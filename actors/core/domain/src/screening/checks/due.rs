@@ -93,16 +93,35 @@ impl Inspection {
     /// Whether only due checks, and perhaps an analyst, keep the container from its release.
     pub(crate) fn awaits_only_due_checks(&self) -> bool {
         let is_routine = |blocker| matches!(blocker, Blocker::MissingEvidence | Blocker::ImageReview);
+        self.stage == Stage::UnderReview && self.lacks_due_check() && self.is_releasable_but_for(is_routine)
+    }
+
+    /// Whether only input that is not overdue, or the rescan of a changed load, keeps the container from its release.
+    /// An analyst or a due check may be outstanding too.
+    pub(crate) fn awaits_only_input_or_rescan(&self) -> bool {
+        let has_changed = self.has_rescan_order() && self.visit.lane_work.load_since.is_some();
+        let is_routine = |blocker| match blocker {
+            Blocker::AwaitedInput => self.open_waits().all(|wait| wait.since.is_some()),
+            Blocker::MissingEvidence => self.needs_pass_for_due_check(),
+            Blocker::Rescan | Blocker::ImageReview => true,
+            _ => false,
+        };
         self.stage == Stage::UnderReview
-            && self.lacks_due_check()
-            && self.attention.awaited.is_none()
+            && (has_changed || self.awaits_input())
+            && self.is_releasable_but_for(is_routine)
+    }
+
+    fn is_releasable_but_for(&self, is_routine: impl Fn(Blocker) -> bool) -> bool {
+        self.attention.awaited.is_none()
             && self.is_approved_for_release()
             && !self.has_adverse_conclusion_since_ruling()
             && self.blocker_counts().all(|(blocker, _)| is_routine(blocker))
     }
 
-    /// Whether the container is under review only until an analyst or its lane has finished.
+    /// Whether the container is under review only until an analyst, its lane or a sender has finished.
     pub fn awaits_routine_steps(&self) -> bool {
-        self.awaits_only_analyst() || (self.awaits_only_due_checks() && self.needs_pass_for_due_check())
+        self.awaits_only_analyst()
+            || (self.awaits_only_due_checks() && self.needs_pass_for_due_check())
+            || self.awaits_only_input_or_rescan()
     }
 }

@@ -18,8 +18,19 @@ pub(super) fn mismatches(evidence: &Evidence, containers: u8) -> impl Iterator<I
         FindingCode::MassOverDeclared | FindingCode::MassUnderDeclared | FindingCode::LoadInEmpty => true,
         // On a trailer, the other number may be that of the second container.
         FindingCode::OcrMismatch => containers == 1 && shows_other_container(evidence, finding),
+        FindingCode::OutlineUnknown => shows_other_length(finding),
         _ => false,
     })
+}
+
+/// Returns whether an image shows a container of another standard length than the declared one.
+pub(super) fn shows_other_length(finding: &Finding) -> bool {
+    finding.states("image-other-length") == Some(true)
+}
+
+/// Returns whether an image shows a load in a container that is declared empty, or none in a full one.
+pub(super) fn contradicts_status(finding: &Finding) -> bool {
+    finding.code == FindingCode::LoadInEmpty || finding.states("image-empty-but-declared-full") == Some(true)
 }
 
 /// Raises `verdict` to a review for each mismatch in `evidence` that the policy does not already stop. `containers` is

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::mismatch::mismatches;
+use super::mismatch::{contradicts_status, mismatches, shows_other_length};
 use super::{Check, CheckKind, CheckState, DeclaredValue, Gap, NotMadeReason};
 use crate::base::detail::Detail;
 use crate::base::finding::{Finding, FindingCode};
@@ -33,10 +33,13 @@ struct Measurement<'a> {
 }
 
 impl Measurement<'_> {
-    fn finding(&self, code: FindingCode) -> Option<&Finding> {
+    fn findings(&self) -> impl Iterator<Item = &Finding> {
         let own = self.evidence.findings.iter().map(|item| &item.finding);
         own.chain(self.scan.iter().flat_map(|item| &item.scan.findings))
-            .find(|finding| finding.code == code)
+    }
+
+    fn finding(&self, code: FindingCode) -> Option<&Finding> {
+        self.findings().find(|finding| finding.code == code)
     }
 
     /// Returns whether the record is another container's, or may be and shows nothing.
@@ -280,8 +283,9 @@ impl<'a> Measurements<'a> {
             .flat_map(|verdict| &verdict.reasons)
             .filter(|reason| reason.tier() > Tier::Release);
         let containers = item.scan.map_or(1, |scan| scan.scan.containers);
-        // A load in a declared empty has a check of its own.
-        let mismatch = mismatches(item.evidence, containers).find(|finding| finding.code != FindingCode::LoadInEmpty);
+        // The status and the length have checks of their own.
+        let mismatch = mismatches(item.evidence, containers)
+            .find(|finding| !contradicts_status(finding) && !shows_other_length(finding));
         mismatch.map(failure_detail).or_else(|| {
             reasons.find_map(|reason| match *reason {
                 Reason::Found { code, .. } if code.is_about_the_container() => quote(code),
@@ -313,7 +317,9 @@ impl<'a> Measurements<'a> {
 
     fn identity_check(&self, camera: Check) -> Check {
         let case = self.case;
-        if case.has_number_conflict() || case.is_unidentified() {
+        if let Some(failed) = self.failed_by(&camera, shows_other_length) {
+            return failed;
+        } else if case.has_number_conflict() || case.is_unidentified() {
             return Check {
                 required: true,
                 ..camera.not_made(NotMadeReason::Ambiguous)
@@ -416,14 +422,22 @@ impl<'a> Measurements<'a> {
         }
     }
 
-    pub(super) fn full_or_empty_check(&self) -> Check {
-        let check = Check::not_applicable(CheckKind::FullOrEmpty);
+    /// Returns `check` as failed, if a measurement of this container has a finding that `contradicts` the documents.
+    fn failed_by(&self, check: &Check, contradicts: fn(&Finding) -> bool) -> Option<Check> {
         let mut attached = self
             .items
             .iter()
             .filter(|item| item.scan.is_none_or(|scan| !scan.detached));
-        if let Some((item, load)) = attached.find_map(|item| Some((item, item.finding(FindingCode::LoadInEmpty)?))) {
-            return item.cited_in(check).with(CheckState::Failed, failure_detail(load));
+        attached.find_map(|item| {
+            let detail = failure_detail(item.findings().find(|finding| contradicts(finding))?);
+            Some(item.cited_in(check.clone()).with(CheckState::Failed, detail))
+        })
+    }
+
+    pub(super) fn full_or_empty_check(&self) -> Check {
+        let check = Check::not_applicable(CheckKind::FullOrEmpty);
+        if let Some(failed) = self.failed_by(&check, contradicts_status) {
+            return failed;
         } else if let Some(unread) = self.unread_value_check(DeclaredValue::Status, check.kind) {
             return unread;
         } else if !self.case.manifest.empty {

@@ -11,11 +11,16 @@ use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::manifest::{GoodsItem, Manifest};
 use crate::freight::routing::BillNo;
 
+/// Lighter goods cannot be told from the difference between two senders' totals, in grams.
+const OMITTED_MASS_MIN_G: u64 = 200_000;
+
 /// The carrier's goods that other documents of the same cargo do not confirm.
 #[derive(Default)]
 pub(crate) struct Coverage {
     /// Whether an item matches by neither heading nor words. It may still be the same goods, described differently.
     pub(crate) has_unmatched_item: bool,
+    /// Whether such an item's mass is missing from the declarations too, so that no other wording explains it.
+    pub(crate) has_omitted_item: bool,
     /// Describes the controlled goods that no reading of the other documents includes.
     pub(super) omissions: Vec<Detail>,
 }
@@ -43,22 +48,28 @@ impl Coverage {
             }
         }
         let is_declared = |manifest: &Manifest, index| declared.iter().any(|other| covers_item(other, manifest, index));
-        coverage.compare(&carried, &declared, reading, is_declared);
+        coverage.has_omitted_item = coverage.compare(&carried, &declared, reading, is_declared);
         coverage.compare(&inbound, &outbound, reading, |_, _| true);
         coverage
     }
 
-    /// Looks for the items of `carried` in `stated`. `is_due` selects them by their document and index.
+    /// Looks for the items of `carried` in `stated`. `is_due` selects them by their document and index. Returns whether
+    /// `stated` lacks some of them, and at least half of their mass.
     fn compare(
         &mut self,
         carried: &[&PackedManifest],
         stated: &[&PackedManifest],
         reading: TextReading,
         is_due: impl Fn(&Manifest, usize) -> bool,
-    ) {
+    ) -> bool {
         if carried.is_empty() || stated.is_empty() {
-            return;
+            return false;
         }
+        let stated_g = stated
+            .iter()
+            .try_fold(0_u64, |sum, document| sum.checked_add(document.declared_mass_g()?))
+            .filter(|sum| *sum > 0);
+        let mut lacks_mass = false;
         let stated = Vec::from_iter(stated.iter().map(|document| intake::with_codes(document)));
         let items = || stated.iter().flat_map(|document| &document.goods);
         let headings = BTreeSet::from_iter(items().filter_map(heading));
@@ -68,6 +79,7 @@ impl Coverage {
             !headings.is_empty() && items().all(|item| heading(item).is_some() || words(item).is_empty());
         let mut omitted = BTreeSet::new();
         for manifest in carried.iter().map(|document| intake::with_codes(document)) {
+            let (mut matched_g, mut unmatched_g) = (0_u64, 0_u64);
             for (_, item) in manifest
                 .goods
                 .iter()
@@ -82,9 +94,14 @@ impl Coverage {
                 });
                 let has_same_words =
                     words.is_subset(&stated_words) && (own.is_none() || !(is_fully_coded || words.is_empty()));
-                self.has_unmatched_item |= !has_same_heading && !has_same_words;
+                let is_matched = has_same_heading || has_same_words;
+                self.has_unmatched_item |= !is_matched;
+                let sum_g = if is_matched { &mut matched_g } else { &mut unmatched_g };
+                *sum_g = sum_g.saturating_add(item.gross_mass_g.unwrap_or(0));
                 omitted.extend(&reading.controlled_chapters(item) - &chapters);
             }
+            lacks_mass |= unmatched_g >= OMITTED_MASS_MIN_G
+                && stated_g.is_some_and(|stated_g| stated_g.saturating_sub(matched_g) <= unmatched_g / 2);
         }
         self.has_unmatched_item |= !omitted.is_empty();
         if is_fully_coded && !omitted.is_empty() {
@@ -93,6 +110,7 @@ impl Coverage {
                 chapters = Value::list(", ", &omitted)
             ));
         }
+        lacks_mass
     }
 }
 

@@ -15,7 +15,7 @@ pub enum Response {
     /// Only record a finding.
     Note,
     /// Record a finding, and repeat scoring and selection unless a lane or an officer has already handled the
-    /// container.
+    /// container. From cluster version 8, a changed load is also scanned again, and a refused document is awaited.
     SelectAgain,
     /// An officer has to release the container. If it has left, an alarm is raised.
     Stop,
@@ -73,12 +73,12 @@ macro_rules! differences {
 }
 
 differences! {
-    1 Seal "seal" Note SealChanged "A seal that no earlier document or examination had.";
-    2 Mass "mass" Note MassChanged "A mass that differs by more than 10 %.";
+    1 Seal "seal" SelectAgain SealChanged "A seal that no earlier document or examination had.";
+    2 Mass "mass" SelectAgain MassChanged "A mass that differs by more than 10 %.";
     3 Correction "correction" Note GoodsCorrected "Another subheading of the same HS heading, or another spelling.";
     4 Route "route" Note RouteChanged "Another destination or outbound vessel, or an export that leaves by land.";
     5 Undischarged "undischarged" Note RouteChanged "A departing container that is missing from its discharge report.";
-    6 Refused "refused" Note DocumentRefused "A document that names the container was refused.";
+    6 Refused "refused" SelectAgain DocumentRefused "A document that names the container was refused.";
     7 Load "load" Stop MassChanged "A mass that differs by more than 10 % and 5 t.";
     8 Empty "empty" Stop ManifestDiffers "Declared empty, but full or heavy according to some document.";
     9 Goods "goods" Stop ManifestDiffers "Goods of another HS heading or description.";
@@ -87,6 +87,7 @@ differences! {
     12 Visit "visit" Stop RouteChanged "A move or voyage that does not fit this visit.";
     13 MissingGateIn "missing_gate_in" Stop RouteChanged "A manifested export has no gate-in yet. The gate-in resolves this, not an officer.";
     14 Reloaded "reloaded" Stop MassChanged "A new seal, and a mass that differs by more than 10 %. It needs cluster version 6.";
+    15 Bill "bill" SelectAgain RouteChanged "Another master bill after a scan or a decision. It needs cluster version 8.";
 }
 
 impl FromStr for Difference {
@@ -105,9 +106,9 @@ impl FromStr for Difference {
 }
 
 impl Policy {
-    /// Returns the response to a kind of difference.
-    pub(crate) fn response_to(&self, difference: Difference) -> Response {
+    /// Returns the response to a kind of difference, if the policy sets one.
+    pub(crate) fn response_to(&self, difference: Difference) -> Option<Response> {
         let configured = self.differences.iter().find(|(kind, _)| *kind == difference);
-        configured.map_or(difference.default_response(), |(_, response)| *response)
+        configured.map(|(_, response)| *response)
     }
 }

@@ -78,8 +78,9 @@ fn a_late_suspicious_scan_revokes_the_next_release_until_an_officer_decides() {
 }
 
 #[test]
-fn another_terminals_exit_suspends_the_release_until_it_is_acknowledged() {
-    for mut port in [released_on_documents(), port_with_released(Version::NEWEST, CONTAINER)] {
+fn another_terminals_exit_raises_an_alarm_and_suspends_the_release_only_before_version_8() {
+    for version in [Version::V7, Version::NEWEST] {
+        let mut port = port_with_released(version, CONTAINER);
         let grant = Grant {
             name: "system/south".parse().unwrap(),
             role: Role::System,
@@ -92,7 +93,7 @@ fn another_terminals_exit_suspends_the_release_until_it_is_acknowledged() {
             let (equipment, gate) = (id(CONTAINER), "road".to_owned());
             port.external("system/south", ExternalBody::RecordExit { equipment, gate })
                 .unwrap();
-            assert_eq!(last_clearance(&port), Some(false));
+            assert_eq!(last_clearance(&port), Some(version != Version::V7));
             acknowledge(&mut port, &format!("exit:{CONTAINER}"));
             assert_eq!(last_clearance(&port), Some(true));
         }

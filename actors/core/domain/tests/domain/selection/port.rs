@@ -280,6 +280,13 @@ impl Port {
         self.external(officer, decide)
     }
 
+    /// Releases a container with one officer, or with two if it takes them.
+    pub(crate) fn release_fully(&mut self, container: &str) {
+        if self.release("ana", container, false).unwrap() == Answer::AwaitsOfficer {
+            self.release("ben", container, false).unwrap();
+        }
+    }
+
     pub(crate) fn approve(&mut self, officer: &str, action: &Action) -> CommandResult {
         let (action, reason) = (action.clone(), "agreed".to_owned());
         self.targeting(

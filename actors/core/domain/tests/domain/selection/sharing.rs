@@ -120,8 +120,25 @@ fn share_requires_its_list_and_secret_and_cannot_change_grantee() {
 }
 
 #[test]
-fn unchecked_container_is_released_and_late_hit_revokes_release() {
+fn a_container_waits_for_a_partners_answer_and_an_outage_revokes_no_release() {
     let port = &mut Port::without_budget(Version::NEWEST);
+    change_sharing(port, add_partner()).unwrap();
+    port.announce_only(CONTAINER, "DE");
+    port.profile(CONTAINER);
+    let unchecked = || SelectionInputs {
+        unchecked: vec![name("north")],
+        ..SelectionInputs::default()
+    };
+    assert_eq!(port.select(CONTAINER, unchecked()), Stage::UnderReview);
+    assert!(!port.ledger.awaits_officer(&port.case(CONTAINER), port.now));
+    assert_eq!(port.select(CONTAINER, SelectionInputs::default()), Stage::Released);
+    assert_eq!(port.select(CONTAINER, unchecked()), Stage::Released);
+    port.assert_consistent();
+}
+
+#[test]
+fn up_to_version_7_an_unchecked_container_is_released_and_a_late_hit_revokes_that() {
+    let port = &mut Port::without_budget(Version::V7);
     change_sharing(port, add_partner()).unwrap();
     port.announce_only(CONTAINER, "DE");
     port.profile(CONTAINER);

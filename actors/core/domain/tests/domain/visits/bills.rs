@@ -17,7 +17,7 @@ fn master_number() -> BillNo {
     "B-1".parse().unwrap()
 }
 
-fn house(number: &str, code: &str, tonnes: u64) -> Manifest {
+pub(super) fn house(number: &str, code: &str, tonnes: u64) -> Manifest {
     let mut house = house_manifest("1", number, code, tonnes);
     house.parties = vec![party(PartyRole::Consignee, "Quillfeather")];
     house.join_by_bill(master_number());
@@ -32,7 +32,7 @@ fn for_bill(manifest: Manifest, revision: Revision) -> ExternalBody {
     ExternalBody::Document(DocumentCommand::Declare { announcement, revision })
 }
 
-fn send_for_bill(port: &mut Port, manifest: Manifest) {
+pub(super) fn send_for_bill(port: &mut Port, manifest: Manifest) {
     port.external("forwarder", for_bill(manifest, Revision::Change))
         .unwrap();
 }
@@ -423,7 +423,7 @@ fn a_declaration_of_part_of_a_bill_does_not_contradict_its_other_containers() {
     }
 }
 
-fn alarm_count_after(port: &mut Port, hours: u64) -> usize {
+pub(super) fn alarm_count_after(port: &mut Port, hours: u64) -> usize {
     let deadlines = Deadlines {
         manifest_ms: DAY_MS,
         storage_ms: 90 * DAY_MS,
@@ -439,7 +439,7 @@ fn alarm_count_after(port: &mut Port, hours: u64) -> usize {
         .count()
 }
 
-fn under(bill: &str, mut manifest: Manifest) -> Manifest {
+pub(super) fn under(bill: &str, mut manifest: Manifest) -> Manifest {
     manifest.routing.bills[0].number = bill.parse().unwrap();
     manifest.join_by_bill(bill.parse().unwrap());
     manifest

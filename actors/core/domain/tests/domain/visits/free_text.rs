@@ -30,7 +30,7 @@ fn port_with_review(version: Version) -> Port {
 fn an_exit_spends_the_release_whatever_its_gate_is_called() {
     let mut port = port_with_review(Version::NEWEST);
     exit_through(&mut port, CONTAINER, "(not reported; guard saw it)").unwrap();
-    port.adjudicate(CONTAINER, Ruling::Release).unwrap();
+    port.release_fully(CONTAINER);
     let second = exit_through(&mut port, CONTAINER, "north");
     assert!(matches!(second, Ok(Answer::Exit { free: false, .. })), "{second:?}");
     port.assert_consistent();

@@ -129,7 +129,7 @@ fn overdue_house_bills_refer_case_to_an_officer() {
         };
         let commands_after =
             |port: &Port, ms| alarm_changes(&port.ledger, deadlines, port.ledger.now().plus_millis(ms));
-        let expiry = ClusterCommand::ExpireHouseBills {
+        let expiry = ClusterCommand::ExpireWaits {
             inspection: port.case(CONTAINER).no,
         };
         assert!(

@@ -369,7 +369,7 @@ fn confirming_recovery_does_not_reinstate_release_consumed_by_exit() {
     let mut port = super::releases::port_with_early_exit(Version::NEWEST);
     restore(&mut port);
     report_lost(&mut port, &[]);
-    port.adjudicate(CONTAINER, Ruling::Release).unwrap();
+    port.release_fully(CONTAINER);
     confirm_with_two_officers(&mut port, &[]);
     assert!(port.depart(CONTAINER).is_err());
     port.assert_consistent();

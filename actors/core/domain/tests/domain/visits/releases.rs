@@ -81,12 +81,17 @@ fn scan_and_officer_release_each_reset_the_baseline_mass() {
         [false; 2]
     );
     scan(&mut port);
-    for steps in [[22, 27], [32, 37]] {
-        assert_eq!(
-            steps.map(|tonnes| amendment_blocks_release(&mut port, coffee(tonnes))),
-            [false, true]
-        );
-        port.adjudicate(CONTAINER, Ruling::Release).unwrap();
+    for (round, steps) in [[22, 27], [32, 37]].into_iter().enumerate() {
+        let contradictions = steps.map(|tonnes| {
+            revise(&mut port, coffee(tonnes), Revision::Replacement);
+            let findings = &port.case(CONTAINER).findings;
+            findings
+                .iter()
+                .filter(|item| item.code == FindingCode::GoodsLate)
+                .count()
+        });
+        assert_eq!(contradictions, [round, round + 1]);
+        port.release_fully(CONTAINER);
     }
     assert_eq!(crate::replay::verify_by_replay(&port.leaves), Ok(()));
 }
@@ -202,6 +207,7 @@ fn resealed_load_can_be_cleared_by_officer_reweighing_or_policy() {
     let resealed = |tonnes| with_seal("S2", with_mass(tonnes, move_report()));
     let [mut officer_released, mut reweighed, mut lenient] = [(); 3].map(|()| port_with_import(Version::NEWEST));
     submit_move(&mut officer_released, Document, resealed(15));
+    officer_released.profile_and_select(CONTAINER);
     officer_released.adjudicate(CONTAINER, Ruling::Release).unwrap();
     send(&mut reweighed, CONTAINER, stowage_plan("P", 15));
     // `Reloaded` is a new seal together with a changed mass. This policy records it without stopping the container.
@@ -220,7 +226,7 @@ fn resealed_load_can_be_cleared_by_officer_reweighing_or_policy() {
 fn the_release_of_a_container_that_has_left_ends_its_visit() {
     let mut port = port_with_early_exit(Version::NEWEST);
     let first = port.case(CONTAINER).no;
-    port.adjudicate(CONTAINER, Ruling::Release).unwrap();
+    port.release_fully(CONTAINER);
     let ended = port.rebuild_from_log(first);
     assert_eq!(
         (ended.stage, ended.visit.closure.as_deref()),
@@ -242,7 +248,7 @@ fn delayed_report_of_early_exit_is_not_a_second_exit() {
         let mut port = port_with_early_exit(Version::NEWEST);
         let report = with_move_time(port.ledger.now().plus_millis(hours * HOUR_MS), move_report());
         port.wait(DAY_MS);
-        port.adjudicate(CONTAINER, Ruling::Release).unwrap();
+        port.release_fully(CONTAINER);
         let answer = port.external("tos", report_command(CONTAINER, "north", GateOut, report));
         assert!(
             matches!(answer, Ok(Answer::Exit { free, .. }) if free == is_same_exit),
@@ -272,7 +278,7 @@ fn returned_and_examined_container_may_leave_once() {
         if leaves_again {
             record_exit(&mut port, Collector::default()).unwrap();
         }
-        port.adjudicate(CONTAINER, Ruling::Release).unwrap();
+        port.release_fully(CONTAINER);
         assert_eq!(port.depart(CONTAINER).is_ok(), has_returned && !leaves_again);
         port.assert_consistent();
     }

@@ -293,6 +293,26 @@ fn two_containers_on_a_trailer_share_its_records() {
 }
 
 #[test]
+fn a_truck_waits_at_the_gate_while_one_of_its_two_containers_is_stopped() {
+    for_each_transport(FILES_ONLY, |site| {
+        site.declare_default_cargo(CONTAINER);
+        site.declare_default_cargo(OTHER_CONTAINER);
+        site.drive_with(&[CONTAINER, OTHER_CONTAINER], Load::default());
+        site.review_image(Clear);
+        site.review_image(Clear);
+        let must_wait = |site: &Site| {
+            site.ledger
+                .shares_truck_with_stopped_container(&site.case(CONTAINER), site.now)
+        };
+        assert!(!must_wait(site));
+        site.hold(OTHER_CONTAINER).unwrap();
+        assert!(must_wait(site) && site.may_leave(CONTAINER));
+        site.advance(2 * HOUR_MS);
+        assert!(!must_wait(site), "it may have been put on another truck");
+    });
+}
+
+#[test]
 fn exit_of_unannounced_empty_container_closes_its_case() {
     for_each_transport(ALL_TRANSPORTS, |site| {
         site.drive(CONTAINER);
