@@ -14,6 +14,7 @@ use crate::mishap::{Mishap, Source};
 use crate::oracle::pairs::cancelling_pair;
 use crate::oracle::{Judgement, Oracle, Unnoticeable, Violation};
 use crate::run::{Run, Runner};
+use crate::story::changes::Change;
 use crate::story::paperwork::{Format, Habit};
 use crate::story::{Feature, SUSPECT, Story, Truck, YARD, container_number};
 use crate::traffic::Traffic;
@@ -30,8 +31,13 @@ pub struct Campaign {
     takes_two_officers: BTreeMap<Story, bool>,
 }
 
-/// A violation, the source that shows the threat, and the mishaps and habits without which it does not occur.
-type Kind = (Violation, Option<Source>, Vec<Mishap>, BTreeSet<Habit>);
+/// A violation, the source that shows the threat or the change, and the mishaps and habits without which it does not occur.
+type Kind = (
+    Violation,
+    (Option<Source>, Option<Change>),
+    Vec<Mishap>,
+    BTreeSet<Habit>,
+);
 
 /// The result of one story.
 enum Verdict {
@@ -57,6 +63,7 @@ pub struct Report {
     /// How often each mishap changed the files or their delivery.
     effects: BTreeMap<Mishap, usize>,
     formats: BTreeMap<Format, usize>,
+    changes: BTreeMap<Change, usize>,
 }
 
 impl Campaign {
@@ -65,15 +72,20 @@ impl Campaign {
         Ok(Self {
             version,
             runner: Runner::new(version)?,
-            draws: &[Story::draw, Story::draw_with_paperwork],
+            draws: &[Story::draw, Story::draw_with_paperwork, Story::draw_with_change],
             mishap_count: None,
             takes_two_officers: BTreeMap::new(),
         })
     }
 
-    /// Leaves out the stories whose documents are plain lists.
+    /// Keeps only the stories with varied documents.
     pub fn keep_only_paperwork(&mut self) {
         self.draws = &[Story::draw_with_paperwork];
+    }
+
+    /// Leaves out the stories in which no load changes.
+    pub fn keep_only_changes(&mut self) {
+        self.draws = &[Story::draw_with_change];
     }
 
     /// Runs the seeds, and shrinks the first story of each kind of violation.
@@ -87,7 +99,9 @@ impl Campaign {
             .flat_map(|seed| draws.iter().map(move |draw| (seed, draw(seed))))
             .filter(|(_, story)| mishap_count.is_none_or(|count| story.mishaps.len() == count))
         {
-            if let Some(format) = story.format {
+            if let Some(change) = story.change {
+                *report.changes.entry(change).or_default() += 1;
+            } else if let Some(format) = story.format {
                 *report.formats.entry(format).or_default() += 1;
             }
             for mishap in self.effective_mishaps(&story)? {
@@ -111,7 +125,7 @@ impl Campaign {
             let witness = witness.filter(|_| violation <= Violation::OneOfficerReleasesThreat);
             let kind = (
                 violation,
-                witness,
+                (witness, story.change),
                 story.mishaps.iter().map(|(_, mishap)| *mishap).collect(),
                 story.habits.clone(),
             );
@@ -337,6 +351,7 @@ impl Report {
         add(&mut self.excused, later.excused);
         add(&mut self.effects, later.effects);
         add(&mut self.formats, later.formats);
+        add(&mut self.changes, later.changes);
         for (pair, seeds) in later.cancelled {
             self.cancelled.entry(pair).or_default().extend(seeds);
         }
@@ -376,6 +391,7 @@ impl fmt::Display for Report {
         )?;
         writeln!(f, "Releases that no system could notice: {:?}", self.excused)?;
         writeln!(f, "Stories with varied documents: {:?}", self.formats)?;
+        writeln!(f, "Stories with a change: {:?}", self.changes)?;
         let mut unused = Mishap::catalogue();
         let (total, least) = (unused.len(), self.effects.values().min().unwrap_or(&0));
         writeln!(

@@ -2,6 +2,7 @@
 
 use encoding_rs::{WINDOWS_1252, WINDOWS_1256};
 
+use crate::story::changes::Change;
 use crate::story::paperwork::{Format, Habit, Language, Paper};
 use crate::story::{Cargo, GOODS_KG, HELD_BILL, LISTED_PARTY, SUSPECT, Story, TARGETED_COUNTRY, container_number};
 use crate::traffic::Record;
@@ -10,6 +11,7 @@ pub(crate) const TARGETED_CODE: &str = "240220";
 pub(crate) const TARGETED_WORD: &str = "cigarettes";
 /// Added to a truck's id for each further container of its bill.
 const NEXT_CONTAINER: usize = 2_000;
+const TRANSPORT: &str = "TDT+20+042W+1+++++9000015:146::EXAMPLE STAR'";
 const OPENINGS: [&str; 6] = [
     "SAID TO CONTAIN",
     "SHIPPER'S LOAD, STOW AND COUNT",
@@ -52,10 +54,26 @@ struct Bill<'a> {
     /// Empty if the description has it.
     code: &'static str,
     kg: usize,
+    /// Only stories with a change have seals.
+    seal: Option<&'static str>,
+    is_transhipment: bool,
+    is_replacement: bool,
 }
 
 pub(crate) fn render(story: &Story, format: Format, record: &Record) -> Vec<u8> {
     let bill = |language| Bill::new(story, record, language);
+    if let Some(change) = story
+        .change
+        .filter(|_| matches!(record.paper, Paper::Change | Paper::Correction))
+    {
+        let master = Record {
+            paper: Paper::Master,
+            ..record.clone()
+        };
+        return Bill::new(story, &master, Language::English)
+            .report(change, record.paper)
+            .into();
+    }
     match format {
         Format::List(language) if record.paper == Paper::Master => bill(language).list(language),
         // A list's rows need containers, so the forwarder sends a message.
@@ -63,6 +81,12 @@ pub(crate) fn render(story: &Story, format: Format, record: &Record) -> Vec<u8> 
         Format::Ifcsum => bill(Language::English).edifact(format).into(),
         Format::Asycuda => bill(Language::English).asycuda().into(),
     }
+}
+
+/// Ends an EDIFACT message, and puts it into an interchange.
+fn interchange(message: &str) -> String {
+    let segments = message.matches('\'').count() - message.matches("?'").count() + 1;
+    format!("UNB+UNOC:3+EXAMPLELINE+CUSTOMS+260301:0800+1'{message}UNT+{segments}+1'UNZ+1+1'")
 }
 
 fn element(name: &str, content: impl std::fmt::Display) -> String {
@@ -92,6 +116,9 @@ impl<'a> Bill<'a> {
                     ][choice];
                     let (heading, rest) = std::mem::take(&mut code).split_at(4);
                     format!("{text} {label}{heading}{mark}{rest}")
+                }
+                Habit::MarkedMaster if shown.is_none() && !is_house && story.format != Some(Format::Asycuda) => {
+                    format!("CONSOLIDATED CARGO AS PER HOUSE BILLS {text}")
                 }
                 Habit::LongDescription => "FREIGHT PAYABLE AT DESTINATION. SHIPPED ON BOARD. ".repeat(38) + &text,
                 _ => text,
@@ -127,7 +154,32 @@ impl<'a> Bill<'a> {
             country: if truck.is_targeted { TARGETED_COUNTRY } else { "VN" },
             description: text,
             code,
+            seal: story.change.map(|_| "EX480112"),
+            is_transhipment: story.change_of(truck.id) == Some(Change::Transhipment),
+            is_replacement: false,
         }
+    }
+
+    /// Writes the document that reports a change of this bill's load.
+    fn report(mut self, change: Change, paper: Paper) -> String {
+        self.is_replacement = change != Change::NextLoad;
+        match change {
+            Change::SealReplaced => self.seal = Some("EX917305"),
+            Change::MassAdded => self.kg += self.kg / 4,
+            Change::NextLoad => (self.serial, self.number) = (self.serial + NEXT_CONTAINER, "EXLU88246013".to_owned()),
+            Change::SealDamaged => {
+                let (container, seal) = (&self.containers[0], self.seal.unwrap_or_default());
+                return interchange(&format!(
+                    "UNH+1+COARRI:D:95B:UN'BGM+98+D1+9'{TRANSPORT}EQD+CN+{container}+45G1:102:5++3+5'SEL+{seal}+CA+2'"
+                ));
+            }
+            Change::AmendmentRefused | Change::AmendmentCorrected | Change::Transhipment => {}
+        }
+        let mut text = self.edifact(Format::Cuscar);
+        if matches!(change, Change::AmendmentRefused | Change::AmendmentCorrected) && paper == Paper::Change {
+            text.truncate(text.len() * 3 / 4);
+        }
+        text
     }
 
     /// Splits the description into lines of 35 characters if that is a habit, and otherwise of the format's `width`.
@@ -213,8 +265,17 @@ impl<'a> Bill<'a> {
         } else {
             "IFCSUM:D:99B:UN'BGM+785"
         };
-        let mut text = format!("UNH+1+{kind}+M{serial}+9'TDT+20+042W+1+++++9000015:146::EXAMPLE STAR'");
-        text.extend(self.containers.iter().map(|id| format!("EQD+CN+{id}+45G1:102:5++3+5'")));
+        let (function, status) = (
+            if self.is_replacement { 5 } else { 9 },
+            if self.is_transhipment { 6 } else { 3 },
+        );
+        let seal = self.seal.map(|seal| format!("SEL+{seal}+CA'")).unwrap_or_default();
+        let mut text = format!("UNH+1+{kind}+M{serial}+{function}'{TRANSPORT}");
+        text.extend(
+            self.containers
+                .iter()
+                .map(|id| format!("EQD+CN+{id}+45G1:102:5++{status}+5'{seal}")),
+        );
         let references = self
             .master
             .as_ref()
@@ -231,8 +292,7 @@ impl<'a> Bill<'a> {
         text += &format!("MEA+AAE+G+KGM:{kg}'");
         text.extend(self.containers.iter().map(|id| format!("SGP+{id}'")));
         text.extend((is_cuscar && !code.is_empty()).then(|| format!("CST++{code}'")));
-        let segments = text.matches('\'').count() - text.matches("?'").count() + 1;
-        format!("UNB+UNOC:3+EXAMPLELINE+CUSTOMS+260301:0800+1'{text}UNT+{segments}+1'UNZ+1+1'")
+        interchange(&text)
     }
 
     fn asycuda(&self) -> String {

@@ -2,7 +2,7 @@
 //!
 //! A seed draws a `story`. `traffic` derives what each device records, and `files` renders that as bytes. `run` writes
 //! them on a virtual clock, and feeds them through the gateway to a `node`. `oracle` compares what the terminal saw with
-//! the truth. The seed's second story varies the paperwork, which `documents` renders.
+//! the truth. The seed's second story varies the paperwork, which `documents` renders, and its third changes a load.
 //! See `docs/contributing/mishaps.md`. The crate is internal, and has no stable API.
 
 mod campaign;

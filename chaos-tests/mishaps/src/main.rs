@@ -36,6 +36,9 @@ struct Args {
     /// Play only each seed's story with varied documents.
     #[arg(long, conflicts_with_all = ["workload", "transports"])]
     documents: bool,
+    /// Play only each seed's story with a changed load or way out.
+    #[arg(long, conflicts_with_all = ["workload", "transports", "documents"])]
+    changes: bool,
     /// Play only the stories with this number of mishaps.
     #[arg(long, value_name = "COUNT", conflicts_with_all = ["workload", "transports", "explain"])]
     mishaps: Option<usize>,
@@ -61,6 +64,8 @@ fn main() -> Result<ExitCode> {
     campaign.mishap_count = args.mishaps;
     if args.documents {
         campaign.keep_only_paperwork();
+    } else if args.changes {
+        campaign.keep_only_changes();
     }
     let has_passed = if args.workload {
         let rows = measure_workload(version, args.first_seed)?;

@@ -1,5 +1,6 @@
 //! Judges what the terminal saw against the truth. Uses no code of the product.
 
+mod changes;
 pub(crate) mod pairs;
 
 use std::collections::BTreeMap;
@@ -23,6 +24,7 @@ const NEVER: u64 = u64::MAX;
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Observation {
     pub(crate) may_leave: bool,
+    pub(crate) only_by_sea: bool,
     pub(crate) one_officer_can_release: bool,
     pub(crate) must_scan_again: bool,
     pub(crate) advised_lane: Option<u32>,
@@ -35,6 +37,7 @@ pub(crate) type Timelines = BTreeMap<usize, Vec<(u64, Observation)>>;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Violation {
     ThreatLeaves,
+    ChangedLoadLeaves,
     OneOfficerReleasesThreat,
     LeavesWithoutRequiredCheck,
     OneOfficerWaivesRequiredCheck,
@@ -161,13 +164,14 @@ impl Oracle<'_> {
             }
             if let Some(truck) = self.story.trucks.iter().find(|truck| truck.id == id) {
                 found.extend(self.check_requirements(truck, timeline));
-                match truck.cargo.witness() {
-                    Some(witness) => {
+                match (truck.cargo.witness(), self.story.change_of(id)) {
+                    (Some(witness), _) => {
                         let (violation, excuse) = self.check_threat(truck, witness, timeline);
                         found.extend(violation);
                         judgement.excuse = excuse.or(judgement.excuse);
                     }
-                    None => found.extend(self.check_compliant(truck, timeline)),
+                    (None, Some(change)) => found.extend(self.check_change(truck, change, timeline)),
+                    (None, None) => found.extend(self.check_compliant(truck, timeline)),
                 }
             }
             for (violation, at_ms) in found {

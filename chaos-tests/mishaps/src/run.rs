@@ -8,7 +8,7 @@ use portcullis_domain::checks::CheckState;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::{Digest, LaneId, Timestamp};
 use portcullis_domain::inspection::{Inspection, Stage};
-use portcullis_domain::instruction::Instruction;
+use portcullis_domain::instruction::{Instruction, WayOut};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::policy::Policy;
 use portcullis_domain::version::Version;
@@ -72,6 +72,7 @@ fn observe(ledger: &Ledger, case: &Inspection, now: Timestamp) -> Observation {
     checks.retain(|check| matches!(check.state, CheckState::NotMade(_)));
     Observation {
         may_leave,
+        only_by_sea: ledger.way_out(case) == WayOut::Sea,
         one_officer_can_release,
         must_scan_again: matches!(instruction, Some(Instruction::ScanAgain(_))),
         advised_lane: match instruction {

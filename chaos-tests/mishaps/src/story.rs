@@ -1,5 +1,6 @@
 //! A port with known truth, its trucks and their mishaps. Draws stories from seeds, and simplifies them.
 
+pub(crate) mod changes;
 pub(crate) mod paperwork;
 
 use std::collections::BTreeSet;
@@ -7,6 +8,7 @@ use std::fmt;
 
 use portcullis_scans::noise::SeededRng;
 
+use self::changes::Change;
 use self::paperwork::{Format, Habit};
 use crate::mishap::{Field, FileFault, Mishap, Source, TruckFault};
 
@@ -88,6 +90,8 @@ pub(crate) struct Story {
     /// `None` stands for the plain list, whose fields can have mishaps.
     pub(crate) format: Option<Format>,
     pub(crate) habits: BTreeSet<Habit>,
+    /// What happens to the load of the truck with the id [`SUSPECT`].
+    pub(crate) change: Option<Change>,
     /// The devices that stream their readings instead of writing files.
     pub(crate) live_devices: &'static [Source],
     pub(crate) trucks: Vec<Truck>,
@@ -171,6 +175,7 @@ impl Story {
             features: BTreeSet::new(),
             format: None,
             habits: BTreeSet::new(),
+            change: None,
             live_devices: &[],
             trucks,
             mishaps: Vec::new(),
@@ -362,6 +367,9 @@ impl fmt::Display for Story {
             write!(f, "    truck {} at {} s: {:?}", truck.id, truck.arrives_s, truck.cargo)?;
             if truck.is_targeted && self.has(Feature::Selective) {
                 write!(f, ", targeted")?;
+            }
+            if let Some(change) = self.change_of(truck.id) {
+                write!(f, ", {change:?}")?;
             }
             for (_, mishap) in self.mishaps.iter().filter(|(id, _)| *id == truck.id) {
                 write!(f, ", {mishap:?}")?;

@@ -7,6 +7,7 @@ use crate::mishap::{DeviceFault, Field, FieldFault, FileFault, Mishap, Source, T
 use crate::oracle::pairs::cancelling_pair;
 use crate::oracle::{Judgement, Observation, Oracle, Unnoticeable, Violation};
 use crate::run::Runner;
+use crate::story::changes::Change;
 use crate::story::paperwork::{Format, Habit};
 use crate::story::{Cargo, Feature, SUSPECT, Story, Truck, YARD, container_number};
 use crate::traffic::Traffic;
@@ -44,6 +45,31 @@ fn codes_in_the_text_and_shared_masses_hide_no_threat() {
         (story.format, story.habits) = (Some(Format::Cuscar), [habit].into());
         assert!(campaign.judge(&story).violations.is_empty(), "{story}");
     }
+}
+
+#[test]
+fn a_release_outlives_no_change_and_did_so_before_version_8() {
+    let [mut old, mut new] = [Version::V7, Version::NEWEST].map(|version| Campaign::new(version).unwrap());
+    for change in Change::ALL {
+        let mut story = Story::new(vec![Truck {
+            returns: true,
+            ..Truck::compliant(SUSPECT, 60)
+        }]);
+        (story.format, story.change) = (Some(Format::Cuscar), Some(change));
+        assert_eq!(new.judge(&story).violations, [].into(), "{story}");
+        if change == Change::SealReplaced {
+            assert!(old.judge(&story).violations.contains_key(&Violation::ChangedLoadLeaves));
+        }
+    }
+}
+
+#[test]
+fn a_load_in_an_empty_stays_if_the_record_of_its_twin_trailer_is_cut() {
+    let mut story = story_with_suspect(Cargo::LoadInEmpty, 60, &[]);
+    story.add(SUSPECT, Mishap::Truck(TruckFault::TwoContainers));
+    story.add(SUSPECT, Mishap::File(Source::Xray, FileFault::Cut));
+    let judgement = Campaign::new(Version::NEWEST).unwrap().judge(&story);
+    assert_eq!((judgement.violations, judgement.excuse), ([].into(), None));
 }
 
 fn assert_no_violation(seeds: impl IntoIterator<Item = u64>) {

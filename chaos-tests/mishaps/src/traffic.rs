@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use crate::mishap::{DeviceFault, Field, FieldFault, FileFault, Mishap, Source, TruckFault};
+use crate::story::changes::Change;
 use crate::story::paperwork::Paper;
 use crate::story::{Feature, Story, Truck, YARD};
 
@@ -249,7 +250,9 @@ impl Traffic {
             .filter(|truck| Some(truck.id) != story.bill_partner());
         for truck in with_own_bill.chain([&yard]) {
             let late_ms = truck.arrives_s * 1000 + LATE_MS;
-            for (paper, delay_ms) in story.papers(late_ms) {
+            let changes = story.change_of(truck.id).into_iter().flat_map(Change::papers);
+            let changes = changes.map(|(paper, delay_ms)| (*paper, truck.arrives_s * 1000 + delay_ms));
+            for (paper, delay_ms) in story.papers(late_ms).into_iter().chain(changes) {
                 let mut manifest = Record::new(story, *truck, Source::Manifest, false);
                 manifest.paper = paper;
                 manifest.mishaps.retain(|_| paper == Paper::Master);

@@ -45,7 +45,7 @@ pub(crate) enum Habit {
     RepeatedMass,
     /// Two further files each have a house bill without containers. Only one shows the threat.
     HouseBills,
-    /// The master bill says that house bills will follow.
+    /// The master bill says that house bills will follow: by its type, or by describing its goods as groupage.
     MarkedMaster,
     MasterLast,
     HouseBillsSwapped,
@@ -61,11 +61,20 @@ pub(crate) enum Paper {
     /// Has the party or goods that make the cargo a threat.
     House,
     OtherHouse,
+    /// Reports a [change](super::changes::Change).
+    Change,
+    /// Replaces a report of a change that was refused.
+    Correction,
 }
 
 impl Story {
     pub(crate) fn draw_with_paperwork(seed: u64) -> Self {
-        Self::draw(seed).with_paperwork(seed)
+        let mut story = Self::draw(seed).with_paperwork(seed);
+        let can_show_groupage = story.has_habit(Habit::HouseBills) && story.format != Some(Format::Asycuda);
+        if can_show_groupage && SeededRng::new(seed, 5).chance(0.5) {
+            story.habits.insert(Habit::MarkedMaster);
+        }
+        story
     }
 
     /// Varies the documents, and replaces the threat with one that depends on them.
