@@ -53,7 +53,7 @@ impl ListedGoods {
 /// Which qualifiers count before the name of controlled goods.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum LeadingQualifiers {
-    /// Those that name another product: `toy rifles`, but not `filter cigarettes`.
+    /// Those that name another product: `toy rifles`, but not `filter cigarettes` or `toy car and rifles`.
     OtherProducts,
     /// Also those that belong after the name. Used in cluster version 7.
     All,
@@ -165,10 +165,11 @@ impl GoodsText {
     /// Returns the listed goods that the description names, unless they are negated or qualified.
     pub fn listed_goods(&self) -> Vec<ListedGoods> {
         let leading = LeadingQualifiers::OtherProducts;
-        let mut named = Vec::from_iter(self.phrases().iter().flat_map(|phrase| named_by(phrase, leading)));
+        let phrases = self.words.chunk_by(|_, next| next.link != Link::Start);
+        let mut named = Vec::from_iter(phrases.flat_map(|phrase| named_by(phrase, leading)));
         named.retain(|(goods, _)| goods.is_controlled());
         // A colour often follows a comma, as in `shirt, charcoal`, so for dangerous goods a qualifier may be in another phrase.
-        let anywhere = named_by(&Vec::from_iter(self.words()), leading).into_iter();
+        let anywhere = named_by(&self.words, leading).into_iter();
         named.extend(anywhere.filter(|(goods, _)| !goods.is_controlled()));
         named.into_iter().map(|(goods, _)| goods).collect()
     }
@@ -180,7 +181,7 @@ impl GoodsText {
             .words
             .chunk_by(|_, next| matches!(next.link, Link::Adjacent | Link::Content));
         let subjects = names.filter(|name| !matches!(name[0].link, Link::Dependent | Link::MaybeNegated));
-        let named = subjects.flat_map(|name| named_by(&Vec::from_iter(name.iter().flat_map(Word::parts)), leading));
+        let named = subjects.flat_map(|name| named_by(name, leading));
         Vec::from_iter(named.filter_map(|named| match named {
             (ListedGoods::Tobacco, true) => Some("24"),
             (ListedGoods::Fireworks, true) => Some("36"),
@@ -191,7 +192,16 @@ impl GoodsText {
 }
 
 /// Returns the goods of each unqualified term, and whether the term is a plural or comes last.
-fn named_by(words: &[&str], leading: LeadingQualifiers) -> Vec<(ListedGoods, bool)> {
+fn named_by(phrase: &[Word], leading: LeadingQualifiers) -> Vec<(ListedGoods, bool)> {
+    // For each word, the index of the first word after the latest conjunction.
+    let (mut words, mut item_starts, mut item_start) = (Vec::new(), Vec::new(), 0);
+    for word in phrase {
+        if word.follows_conjunction {
+            item_start = words.len();
+        }
+        words.extend(word.parts());
+        item_starts.resize(words.len(), item_start);
+    }
     let mut named = Vec::new();
     for start in 0..words.len() {
         for end in start + 1..=words.len().min(start + TERM_WORDS_MAX) {
@@ -200,16 +210,17 @@ fn named_by(words: &[&str], leading: LeadingQualifiers) -> Vec<(ListedGoods, boo
                 continue;
             };
             let (is_plural, qualifiers) = (term.ends_with('s'), [COMMON_QUALIFIERS, listed.qualifiers]);
-            let leading_qualifiers = match leading {
+            let (leading_qualifiers, first) = match leading {
                 LeadingQualifiers::OtherProducts if listed.goods.is_controlled() => {
-                    [OTHER_PRODUCTS, if is_plural { "" } else { DESCRIBED_WORDS }]
+                    let described = if is_plural { "" } else { DESCRIBED_WORDS };
+                    ([OTHER_PRODUCTS, described], item_starts[start])
                 }
-                _ => qualifiers,
+                _ => (qualifiers, 0),
             };
             // A plural is the goods themselves, whatever follows: `cigarettes, paper`, unlike `cigarette paper`.
             let mut after = words[end..].iter().take(QUALIFIER_DISTANCE).filter(|_| !is_plural);
             // Likewise, a plural before the term is another kind of goods: `toys, rifles`, unlike `toy rifles`.
-            let before = words[..start].iter().rev().take(QUALIFIER_DISTANCE);
+            let before = words[first..start].iter().rev().take(QUALIFIER_DISTANCE);
             let mut before = before.take_while(|word| singular(word) == **word);
             let is_qualified = after.any(|word| is_among(word, qualifiers))
                 || before.any(|word| is_among(word, qualifiers) && is_among(word, leading_qualifiers));

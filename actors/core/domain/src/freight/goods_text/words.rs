@@ -14,6 +14,8 @@ const BROKEN_TERM_LETTERS_MIN: usize = 8;
 pub(crate) struct Word {
     pub(crate) text: String,
     pub(crate) link: Link,
+    /// Whether "and", "or" or a sign for them separates it from the previous word.
+    pub(super) follows_conjunction: bool,
     classes: Classes,
 }
 
@@ -158,7 +160,9 @@ fn is_numeric(tokens: &[Token<'_>], at: usize) -> bool {
 fn remaining_words(tokens: &[Token<'_>]) -> Vec<Word> {
     let mut words = Vec::new();
     let (mut link, mut negates_next, mut in_negation) = (Link::Start, false, false);
+    let mut follows_conjunction = false;
     for (at, token) in tokens.iter().enumerate() {
+        follows_conjunction |= token.is(&[Class::Conjunction]) || token.gap.contains(['&', '+']);
         let is_stock = token.is_taken || token.is(&[Class::Stock, Class::Treatment]);
         if is_stock || token.starts_clause() {
             (link, negates_next) = (Link::Start, false);
@@ -181,6 +185,7 @@ fn remaining_words(tokens: &[Token<'_>]) -> Vec<Word> {
             words.push(Word {
                 text: token.text.clone(),
                 link: if in_negation { Link::MaybeNegated } else { link },
+                follows_conjunction: std::mem::take(&mut follows_conjunction),
                 classes: token.classes,
             });
             link = Link::Adjacent;
