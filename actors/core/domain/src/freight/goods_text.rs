@@ -52,12 +52,6 @@ impl GoodsText {
         self.words.iter().flat_map(Word::parts)
     }
 
-    /// Returns the [words](Self::words), split at punctuation and stock phrases.
-    pub fn phrases(&self) -> Vec<Vec<&str>> {
-        let phrases = self.words.chunk_by(|_, next| next.link != Link::Start);
-        Vec::from_iter(phrases.map(|phrase| phrase.iter().flat_map(Word::parts).collect()))
-    }
-
     /// Returns the distinct codes after labels such as `HS CODE` and `NCM`, as digits. A negation never hides a code.
     pub fn commodity_codes(&self) -> &[String] {
         &self.commodity_codes
