@@ -38,7 +38,8 @@ spec:
       containers:
         - name: restore
           image: portcullis
-          args: [cluster, restore, --config, /etc/portcullis/node.toml, --from, $(BACKUP_TO), --output, table]
+          # For a backup that is not encrypted, remove --recovery-key and its file.
+          args: [cluster, restore, --config, /etc/portcullis/node.toml, --from, $(BACKUP_TO), --recovery-key, /recovery/key, --output, table]
           envFrom:
             - secretRef:
                 name: portcullis-backup
@@ -68,6 +69,8 @@ spec:
               subPath: node-1.pem
             - name: revoked
               mountPath: /revoked
+            - name: recovery
+              mountPath: /recovery
       volumes:
         - name: scratch
           emptyDir: {}
@@ -84,3 +87,8 @@ spec:
         - name: revoked
           configMap:
             name: portcullis-revoked
+        - name: recovery
+          secret:
+            secretName: portcullis-recovery
+            defaultMode: 0440
+            optional: true

@@ -9,6 +9,7 @@ mod commitments;
 mod expiry;
 mod fallback;
 mod follow;
+mod keys;
 mod lookups;
 mod parties;
 mod peers;
@@ -22,7 +23,6 @@ mod scrub;
 mod sealing;
 mod serve;
 mod withheld;
-mod wrapping_key;
 mod writes;
 
 use std::collections::BTreeMap;
@@ -192,7 +192,7 @@ impl PersonalData {
                 stop.run_until_cancelled(personal.scrub_loop()).await;
             });
             supervise!(tasks, "log-wrapping-key", stop, [personal], async move {
-                stop.run_until_cancelled(personal.wrapping_key_loop()).await;
+                stop.run_until_cancelled(personal.key_loop()).await;
             });
         }
         personal

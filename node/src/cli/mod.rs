@@ -61,6 +61,7 @@ pub(crate) use officers::vessel::VesselCommand;
 pub(crate) use officers::watchlist::{EvaluateNamesArgs, WatchlistCommand};
 pub(crate) use operators::backup::NEW_STORE_MARKER;
 pub(crate) use operators::backup::jobs::BackupJobArgs;
+pub(crate) use operators::backup::key::{parse_recovery_key, read_recovery_key};
 pub(crate) use operators::cluster::ClusterCommand;
 use operators::config::ConfigCommand;
 pub(crate) use operators::drill::DrillCommand;
@@ -75,7 +76,7 @@ use self::getting_started::{login, reasons, screen, whoami};
 use self::integrators::{algorithm, announce, edi, events, scanner, webhook};
 use self::officers::{approvals, bill, hold, images, inspection_command, permit, recovery, vessel, watchlist};
 use self::operators::{
-    alarm, backup, cluster, config, debug, doctor, drill, lane, promote, restore, shell, wait, worker,
+    alarm, backup, cluster, config, debug, doctor, drill, import, lane, promote, restore, shell, wait, worker,
 };
 use self::shortcuts::OutputMode;
 pub(crate) use crate::failure::Exit;
@@ -154,8 +155,14 @@ async fn run(global: &GlobalOptions, command: ClientCommand, mode: OutputMode) -
             return Box::pin(backup::create(global, output, args)).await;
         }
         ClientCommand::Cluster(ClusterCommand::ListBackups { from }) => return backup::list(output, from).await,
-        ClientCommand::Cluster(ClusterCommand::CheckBackup(args)) => return backup::check(output, args).await,
-        ClientCommand::Cluster(ClusterCommand::TestRestore(args)) => return backup::test_restore(output, args).await,
+        ClientCommand::Cluster(ClusterCommand::CheckBackup(args)) => return backup::check(global, output, args).await,
+        ClientCommand::Cluster(ClusterCommand::TestRestore(args)) => {
+            return backup::test_restore(global, output, args).await;
+        }
+        ClientCommand::Cluster(ClusterCommand::BackupKey(args)) => return backup::key::run(global, output, args),
+        ClientCommand::Cluster(ClusterCommand::ImportReadings { from, key }) => {
+            return import::import(&global.cluster()?, output, from, key.load(global, None)?).await;
+        }
         ClientCommand::Cluster(ClusterCommand::Restore(args)) => return restore::restore(output, args).await,
         ClientCommand::Cluster(ClusterCommand::Recover(args)) => return restore::recover(output, args).await,
         ClientCommand::Cluster(ClusterCommand::Promote(args)) => {

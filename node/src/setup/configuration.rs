@@ -264,7 +264,7 @@ pub(super) fn write(installation: &Installation, settings: &Settings, use_system
         std::fs::rename(&staged, &data)
             .with_context(|| format!("creating {}; mount a data disk one level above it", data.display()))?;
     }
-    super::wrapping_key::install(installation)?;
+    super::node_keys::install(installation)?;
     chown_to_service_user(installation, &data)
 }
 

@@ -13,6 +13,7 @@ mod join;
 mod merge;
 mod network;
 mod newcomer;
+mod node_keys;
 mod provision;
 mod questions;
 mod recovery_key;
@@ -25,7 +26,6 @@ mod stored;
 mod summary;
 mod systemd;
 pub(crate) mod token;
-mod wrapping_key;
 
 use std::fs::File;
 use std::net::TcpListener;

@@ -176,7 +176,7 @@ pub(super) fn ask_own_address(args: &SetupArgs) -> anyhow::Result<(String, Socke
 }
 
 pub(super) fn ask_recovery_key() -> anyhow::Result<Option<RecoveryKey>> {
-    let question = "Recovery key; without it, browsers and systems will need a new CA";
+    let question = "Recovery key; only a backup that is not encrypted can be restored without it";
     Prompt::on_terminal().ask(("--recovery-key", None), question, "none", |text| {
         (text != "none").then(|| recovery_key::parse(text)).transpose()
     })

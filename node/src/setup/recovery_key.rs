@@ -1,35 +1,10 @@
 //! Reads and keeps the recovery key, which makes a machine a full member.
 
-use std::io::Read as _;
-use std::path::Path;
-
-use anyhow::{Context as _, anyhow, ensure};
-use portcullis_domain::text_file;
+use anyhow::{Context as _, ensure};
 use portcullis_identity::recovery_key::RecoveryKey;
 
+pub(super) use crate::cli::{parse_recovery_key as parse, read_recovery_key as read};
 use crate::installation::{Installation, RECOVERY_KEY, Settings};
-
-const MAX_FILE_BYTES: u64 = 4096;
-
-/// Reads a key from a file, or from standard input if `file` is `-`.
-pub(super) fn read(file: &Path) -> anyhow::Result<RecoveryKey> {
-    let read = || -> anyhow::Result<RecoveryKey> {
-        let mut bytes = Vec::new();
-        match file.as_os_str() == "-" {
-            true => std::io::stdin().take(MAX_FILE_BYTES).read_to_end(&mut bytes)?,
-            false => std::fs::File::open(file)?
-                .take(MAX_FILE_BYTES)
-                .read_to_end(&mut bytes)?,
-        };
-        parse(&text_file::decode(&bytes).map_err(|error| anyhow!("{error}"))?)
-    };
-    // The name may be the key itself, typed in place of a file, so it is not repeated.
-    read().context("reading the file with the recovery key")
-}
-
-pub(super) fn parse(text: &str) -> anyhow::Result<RecoveryKey> {
-    text.parse().map_err(|reason: &str| anyhow!("{reason}"))
-}
 
 pub(super) fn load(installation: &Installation) -> anyhow::Result<Option<RecoveryKey>> {
     let path = installation.config_path(RECOVERY_KEY);
@@ -53,6 +28,6 @@ pub(super) fn create_if_missing(installation: &Installation, settings: &mut Sett
     );
     settings.recovery_key_shown = false;
     installation.save_settings(settings)?;
-    super::wrapping_key::create_if_missing(installation)?;
+    super::node_keys::create_wrapping_key(installation)?;
     save(installation, &RecoveryKey::generate())
 }

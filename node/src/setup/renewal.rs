@@ -13,7 +13,7 @@ use super::configuration::{node_id, node_name, write_gateway_environment};
 use super::exchange::{self, RESTART_MARKER, State};
 use super::foreground::Children;
 use super::stored::{CA_CERTIFICATE, Stored};
-use super::{commands, recovery_key, shared_files, systemd};
+use super::{commands, node_keys, recovery_key, shared_files, systemd};
 use crate::cli::{GlobalOptions, print_document};
 use crate::installation::{Installation, NODE_CONFIG, NODE_IDENTITY, ROOT_IDENTITY, Settings};
 use crate::output::print_stderr;
@@ -75,6 +75,11 @@ async fn renew_full(
     renewed: &mut Vec<String>,
 ) -> anyhow::Result<Option<v1::GetInstallationResponse>> {
     let key = recovery_key::load(installation)?.filter(|_| may_exchange && settings.provisioned);
+    if key.is_some()
+        && let Err(error) = node_keys::install_backup_key(installation)
+    {
+        print_stderr(format!("The node has no backup key; run `portcullis setup`: {error:#}"));
+    }
     let exchange = async || {
         let exchanged = Box::pin(exchange::exchange(installation, settings, key.as_ref()?)).await;
         exchanged

@@ -5,21 +5,22 @@ use std::path::Path;
 use std::process::Stdio;
 
 use anyhow::{Context as _, ensure};
+use portcullis_identity::backup_key::BACKUP_KEY_FILE;
 use portcullis_identity::recovery_key::RecoveryKey;
 use portcullis_server::backup::{MANIFEST, read_installation};
+use tokio::io::AsyncWriteExt as _;
 use url::Url;
 
 use super::certificates::{self, HOLDERS};
 use super::configuration::{self, create_directory};
-use super::stored::Stored;
 use super::{newcomer, questions, recovery_key};
 use crate::cli::SetupArgs;
 use crate::installation::{ENVIRONMENT_FILE, Installation, NODE_CONFIG, Settings};
 use crate::output::print_stderr;
 
 const STAGING_DIRECTORY: &str = "restoring";
-const NEW_CA_NOTICE: &str = "Without the recovery key, this office has a new CA and a new recovery key. Accounts, \
-    decisions and images are kept.\nEvery browser must import the new CA, and every system, device and person needs a \
+const NEW_CA_NOTICE: &str = "This office has a new CA and a new recovery key. Accounts, decisions and images are \
+    kept. Keep the former key for the former backups.\nEvery browser must import the new CA, and every system, device and person needs a \
     new certificate.\nAdd secret files and credentials again, and register further scanners with the gateway's new key.\n\
     The log's signing key cannot be read: run `portcullis log rotate-key --lost`, and give auditors the new key.";
 
@@ -32,6 +33,7 @@ pub(super) async fn restore(installation: &Installation, args: &mut SetupArgs, s
     }
     let (address, listen) = questions::ask_own_address(args)?;
     (args.address, args.listen) = (Some(address.clone()), Some(listen.ip()));
+    let key = key.map_or_else(questions::ask_recovery_key, |key| Ok(Some(key)))?;
 
     // The data stays out of place until the recovery key has been checked against it.
     // The fixed name lets a later run remove what an interrupted one has left.
@@ -48,13 +50,12 @@ pub(super) async fn restore(installation: &Installation, args: &mut SetupArgs, s
         data.clone().into(),
         format!("--address={listen}").into(),
     ];
-    let report = Box::pin(run_restore(args, source, &target)).await?;
+    let report = Box::pin(run_restore(args, source, &target, key.as_ref())).await?;
     let content = read_installation(&data)?;
-    let key = match (key, &content) {
-        (None, Some(_)) => questions::ask_recovery_key()?,
-        (key, _) => key,
-    };
-    let stored = decode(content.as_deref(), key.as_ref())?;
+    let key = key.filter(|_| content.is_some() && !args.new_ca);
+    let stored = content
+        .map(|content| newcomer::decode(&content, key.as_ref()))
+        .transpose()?;
     let mut settings = None;
     if let Some(stored) = &stored {
         let own_variables = std::fs::read_to_string(installation.config_path(ENVIRONMENT_FILE));
@@ -113,14 +114,6 @@ fn overlay_variables(base: &str, newer: &str) -> String {
     kept.chain(newer.lines()).flat_map(|line| [line, "\n"]).collect()
 }
 
-fn decode(content: Option<&[u8]>, key: Option<&RecoveryKey>) -> anyhow::Result<Option<Stored>> {
-    ensure!(
-        content.is_some() || key.is_none(),
-        "the backup holds no installation, so the recovery key is of no use; choose a later backup, or omit the key"
-    );
-    content.map(|content| newcomer::decode(content, key)).transpose()
-}
-
 /// Restores a machine that has kept its configuration directory, under its former node id.
 async fn restore_data(
     installation: &Installation,
@@ -129,9 +122,10 @@ async fn restore_data(
     saved: &Settings,
     key: Option<&RecoveryKey>,
 ) -> anyhow::Result<()> {
-    let own_key = recovery_key::load(installation)?.map(|key| key.to_string());
+    let own_key = recovery_key::load(installation)?;
+    let is_own = |key: &RecoveryKey| own_key.as_ref().map(ToString::to_string) == Some(key.to_string());
     ensure!(
-        !saved.plain && !args.rehearsal && key.is_none_or(|key| Some(key.to_string()) == own_key),
+        !saved.plain && !args.rehearsal && !args.new_ca && key.is_none_or(is_own),
         "this machine is already set up; move {} away first, or choose another --dir",
         installation.config_dir.display()
     );
@@ -140,12 +134,21 @@ async fn restore_data(
         create_directory(parent, 0o755)?;
     }
     let target = ["--config".into(), installation.config_path(NODE_CONFIG).into()];
-    print_stderr(Box::pin(run_restore(args, source, &target)).await?);
+    print_stderr(Box::pin(run_restore(args, source, &target, own_key.as_ref())).await?);
+    if key.is_none() {
+        // The machine's own file does not show that a person has the key. Setup installs it again, unconfirmed.
+        let _ = std::fs::remove_file(configuration::data_directory(installation)?.join(BACKUP_KEY_FILE));
+    }
     Ok(())
 }
 
 /// Runs `cluster restore`, which prints its progress and errors itself. Returns its report.
-async fn run_restore(args: &SetupArgs, source: &str, target: &[OsString]) -> anyhow::Result<String> {
+async fn run_restore(
+    args: &SetupArgs,
+    source: &str,
+    target: &[OsString],
+    key: Option<&RecoveryKey>,
+) -> anyhow::Result<String> {
     // The worker writes a store into the backup directory, which people name by its path.
     let is_store = !source.contains("://") && !Path::new(source).join(MANIFEST).exists();
     let url = std::path::absolute(source).ok().filter(|_| is_store);
@@ -157,11 +160,17 @@ async fn run_restore(args: &SetupArgs, source: &str, target: &[OsString]) -> any
         .args(target)
         .args(args.backup.iter().map(|id| format!("--backup={id}")))
         .args(args.rehearsal.then_some("--rehearsal"))
+        .args(key.map(|_| "--recovery-key=-"))
         .env_remove("PORTCULLIS_IDENTITY")
-        .stdin(Stdio::null())
+        .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .kill_on_drop(true);
-    let output = Box::pin(command.spawn()?.wait_with_output()).await?;
+    let mut child = command.spawn()?;
+    if let Some((mut input, key)) = child.stdin.take().zip(key) {
+        // If the command has already ended, it has printed the reason.
+        let _ = input.write_all(key.to_string().as_bytes()).await;
+    }
+    let output = Box::pin(child.wait_with_output()).await?;
     ensure!(output.status.success(), "nothing was restored");
     Ok(String::from_utf8_lossy(&output.stdout).trim_end().to_owned())
 }

@@ -54,7 +54,8 @@ pub(super) fn print(
     paragraphs.extend(key.iter().map(|key| {
         format!(
             "Write down this recovery key, and keep it away from the backups. It is shown only once:\n  {key}\n\
-         With it, a backup restores the whole office. Whoever has both can act under any name."
+             No backup can be restored without it. Whoever has both can act under any name.\n\
+             Then run `portcullis cluster backup-key`, and type the key from your copy. An alarm stands until you do."
         )
     }));
     if let Some(folder) = &settings.document_folder {

@@ -10,6 +10,7 @@ mod announcements;
 mod archive;
 mod audit;
 mod backup;
+mod backup_key;
 mod bad_input;
 mod bootstrap;
 mod bulk_operations;

@@ -219,7 +219,9 @@ def back_up_and_restore(site: Site) -> None:
     Path("s3").mkdir()
     store = subprocess.Popen([SEAWEEDFS, *options.split()], env=STORE, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     eventually("the bucket exists", lambda: run(f"cluster list-backups --from {STORE['BACKUP_TO']}").returncode == 0)
-    site.job(manifest("backup.yaml", "CronJob")["spec"]["jobTemplate"])
+    created = json.loads(site.pods[1].exec(["cluster", "backup-key"]))
+    site.kubelet.secrets["portcullis-recovery"] = {"key": created["recovery_key"]}
+    assert re.search("encrypted +yes", site.job(manifest("backup.yaml", "CronJob")["spec"]["jobTemplate"]))
     site.job(manifest("restore-test.yaml", "CronJob")["spec"]["jobTemplate"])
     site.lose(1, 2, 3)
     for index in (1, 2, 3):

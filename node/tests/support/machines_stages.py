@@ -42,6 +42,7 @@ def set_up(office: Office) -> None:
     office.members.append(machine)
     shutil.copyfile(machine.summary["authority"], office.authority)
     office.recovery_key.write_text(f"{machine.summary['recovery_key']}\n")
+    machine.run("cluster", "backup-key", "--data-dir", machine.site / "data", "--recovery-key", office.recovery_key)
     office.secrets.add_recovery_key(machine.summary["recovery_key"])
     office.secrets.collect(machine.site)
     # The search must find the secrets where they belong, or finding none elsewhere would prove nothing.
@@ -265,8 +266,8 @@ def destroy_everything(office: Office) -> None:
     empty(office.document_folder)
 
 
-def restore_options(office: Office, machine: Machine, key: Path | None) -> list[str | Path]:
-    return ["--restore", office.backups.as_uri(), "--address", machine.address, *(["--recovery-key", str(key)] if key else [])]
+def restore_options(office: Office, machine: Machine, key: Path) -> list[str | Path]:
+    return ["--restore", office.backups.as_uri(), "--address", machine.address, "--recovery-key", str(key)]
 
 
 def refused_restore(office: Office, machine: Machine, key: Path) -> str:
@@ -275,11 +276,11 @@ def refused_restore(office: Office, machine: Machine, key: Path) -> str:
     return message
 
 
-def restore(office: Office, machine: Machine, key: Path | None) -> None:
+def restore(office: Office, machine: Machine, *options: str) -> None:
     started = time.monotonic()
-    machine.switch_on(*restore_options(office, machine, key))
+    machine.switch_on(*restore_options(office, machine, office.recovery_key), *options)
     machine.wait_for_summary()
-    report(f"restored {'with' if key else 'without'} the recovery key in {time.monotonic() - started:.0f} s")
+    report(f"restored in {time.monotonic() - started:.0f} s")
     machine.node = machine.summary["node"]
     office.members.append(machine)
     office.is_restored = True
@@ -294,24 +295,24 @@ def rebuild(office: Office) -> None:
     assert "still responds" in message, message
     destroy_everything(office)
 
-    other_key = rebuild_without_key(office, spare, fingerprint)
+    other_key = rebuild_under_new_ca(office, spare, fingerprint)
     machine, before = office.new_machine(), digests(office.backups)
     message = refused_restore(office, machine, other_key)
     assert "recovery" in message.lower(), message
     assert digests(office.backups) == before, "the refused restore has changed the backup"
 
-    restore(office, machine, office.recovery_key)
+    restore(office, machine)
     assert machine.summary["authority_sha256"] == fingerprint, machine.summary
     office.check_flow()
     office.check()
     office.secrets.assert_absent([office.backups, office.logs, machine.site / "data"])
 
 
-def rebuild_without_key(office: Office, machine: Machine, former_fingerprint: str) -> Path:
+def rebuild_under_new_ca(office: Office, machine: Machine, former_fingerprint: str) -> Path:
     """Restores under a new CA, and then undoes that. Returns the new recovery key, which does not fit the backup."""
     saved = shutil.copytree(office.backups, office.desk / "backups")
     first_ca = office.authority, office.officer, office.browser.client
-    restore(office, machine, None)
+    restore(office, machine, "--new-ca")
     assert "new CA" in machine.log.read_text(), "setup does not say that there is a new CA"
     assert machine.summary["authority_sha256"] != former_fingerprint
     try:
@@ -319,7 +320,7 @@ def rebuild_without_key(office: Office, machine: Machine, former_fingerprint: st
     except ssl.SSLCertVerificationError:
         pass
     else:
-        raise AssertionError("the browser trusts a machine that was restored without the recovery key")
+        raise AssertionError("the browser trusts a machine that was restored under a new CA")
     new_key = office.desk / "other-recovery.key"
     new_key.write_text(f"{machine.summary['recovery_key']}\n")
     office.secrets.add_recovery_key(machine.summary["recovery_key"])

@@ -1,5 +1,6 @@
 //! Tests `portcullis setup`, run in the foreground from outside the checkout.
 
+mod backup_key;
 mod clients;
 mod members;
 mod restore;

@@ -16,6 +16,7 @@
 //! | [`authority`] | the built-in CA, for seaports without their own PKI |
 //! | `constraints` | the hosts for which a CA can issue certificates |
 //! | `recovery_key` | the key that encrypts an installation's secrets |
+//! | `backup_key` | the key that encrypts backups |
 //! | [`pkcs12`] | client certificates for import into browsers |
 //! | [`web_certificate`] | a node's second certificate, for browsers |
 #![allow(clippy::missing_errors_doc)]
@@ -23,6 +24,8 @@
 
 pub mod anonymous_client;
 pub mod authority;
+#[doc(hidden)]
+pub mod backup_key;
 mod constraints;
 pub mod files;
 pub mod names;

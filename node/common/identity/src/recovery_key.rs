@@ -3,12 +3,16 @@
 use std::fmt;
 use std::str::FromStr;
 
-use aws_lc_rs::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce};
+use aws_lc_rs::aead::{AES_256_GCM, Aad, LessSafeKey, MAX_TAG_LEN, NONCE_LEN, Nonce};
 use aws_lc_rs::digest::{SHA256, digest};
 use aws_lc_rs::hkdf::{HKDF_SHA256, Salt};
+use aws_lc_rs::hmac;
 
 /// The file with a second key of this kind, which encrypts the log's signing key. Unlike the recovery key, nodes have it.
 pub const WRAPPING_KEY_FILE: &str = "log-wrapping.key";
+
+/// The number of bytes by which encryption lengthens its input: the nonce and the tag.
+pub const OVERHEAD_BYTES: usize = NONCE_LEN + MAX_TAG_LEN;
 
 const KEY_BYTES: usize = 20;
 const CHECKSUM_BYTES: usize = 2;
@@ -48,6 +52,12 @@ impl RecoveryKey {
         let extracted = Salt::new(HKDF_SHA256, b"portcullis recovery key").extract(&self.0);
         let purpose = [&b"installation"[..]];
         Some(LessSafeKey::new(extracted.expand(&purpose, &AES_256_GCM).ok()?.into()))
+    }
+
+    /// Derives another key, which reveals nothing about this one.
+    pub(crate) fn derive(&self, purpose: &str) -> Self {
+        let digest = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, &self.0), purpose.as_bytes());
+        Self(std::array::from_fn(|index| digest.as_ref()[index]))
     }
 
     fn with_checksum(&self) -> Vec<u8> {

@@ -8,6 +8,7 @@ use anyhow::{Context as _, ensure};
 use portcullis_consensus::{Disk as _, StdDisk};
 use portcullis_domain::id::{ClusterId, NodeId};
 use portcullis_identity::authority::replace_secret;
+use portcullis_identity::backup_key::BACKUP_KEY_FILE;
 use portcullis_identity::recovery_key::WRAPPING_KEY_FILE;
 
 use super::restore::link_all;
@@ -48,8 +49,10 @@ pub async fn recover(
     write_manifest(&backup, &open_history(&backup)?, old_cluster, node)?;
     let restored = restore(&backup, to, cluster, node, address)?;
     super::access_log::copy(data_dir, node, to)?;
-    if let Ok(key) = std::fs::read_to_string(data_dir.join(WRAPPING_KEY_FILE)) {
-        replace_secret(&to.join(WRAPPING_KEY_FILE), &key)?;
+    for file in [WRAPPING_KEY_FILE, BACKUP_KEY_FILE] {
+        if let Ok(key) = std::fs::read_to_string(data_dir.join(file)) {
+            replace_secret(&to.join(file), &key)?;
+        }
     }
     Ok((node, restored))
 }

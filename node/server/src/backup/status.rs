@@ -19,6 +19,8 @@ pub(super) const FAILURE_FILE: &str = "meta/backup-failure";
 /// Contains the cause if the object store that received the latest backup may still hold erased data, and is otherwise
 /// absent.
 pub(super) const ERASURE_BLOCKED_FILE: &str = "meta/backup-erasure-blocked";
+/// Exists once the node has written a backup to a store, even an incomplete one.
+pub(super) const STORED_FILE: &str = "meta/backup-stored";
 
 fn write(path: &Path, value: impl std::fmt::Display) -> anyhow::Result<()> {
     let written = StdDisk.publish(path, format!("{value}\n").as_bytes());
@@ -37,6 +39,11 @@ fn read(disk: &dyn Disk, path: &Path) -> Option<u64> {
 /// Fails if the data directory cannot be written.
 pub fn note_success(data_dir: &Path, at_ms: u64) -> anyhow::Result<()> {
     write(&data_dir.join(LAST_SUCCESS_FILE), at_ms)
+}
+
+/// Records that a backup was written to a store.
+pub(super) fn note_stored(data_dir: &Path, at_ms: u64) -> anyhow::Result<()> {
+    write(&data_dir.join(STORED_FILE), at_ms)
 }
 
 /// Records that a successful backup went to another site.

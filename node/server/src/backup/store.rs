@@ -9,12 +9,17 @@
 //! | `personal/NODE/DIGEST` | segments of personal records; in format 1, parts of the store's files |
 //! | `looks/NODE/DAY/MEMBER-NUMBER-LENGTH-DIGEST` | pieces of each member's access log |
 //!
-//! Several nodes can share a store: they write the same bytes under the same names, and nothing that a later backup needs is pruned.
+//! With a key, all but the records are encrypted, in the folder `key-ID`.
+//!
+//! Several nodes can share a store: they write the same content under the same names, and nothing that a later backup needs is pruned.
 
 mod access_log;
 mod backup_record;
 mod baseline;
 mod download;
+mod encryption;
+#[cfg(test)]
+mod encryption_tests;
 #[cfg(test)]
 mod incremental_tests;
 mod inventory;
@@ -26,6 +31,7 @@ mod prune;
 mod readings;
 mod records;
 mod restore_test;
+mod retire;
 mod scrub;
 mod segments;
 mod spool;
@@ -43,6 +49,7 @@ use object_store::path::Path as Key;
 use object_store::{ObjectMeta, ObjectStore, ObjectStoreExt as _};
 use portcullis_config::ArchiveSection;
 use portcullis_domain::id::{ClusterId, Digest};
+use portcullis_identity::backup_key::BackupKey;
 
 pub use self::backup_record::BackupRecord;
 use self::backup_record::{FORMAT_FILES, RecordError};
@@ -105,6 +112,7 @@ pub struct Store {
     url: String,
     remote: bool,
     objects: Arc<dyn ObjectStore>,
+    key: Option<BackupKey>,
     protection: Mutex<Protection>,
 }
 
@@ -124,6 +132,7 @@ impl Store {
             url: url.to_owned(),
             remote: crate::archive::is_remote(&section, std::env::vars()),
             objects,
+            key: None,
             protection: Mutex::default(),
         })
     }
@@ -159,7 +168,7 @@ impl Store {
 
     /// Uploads an object and returns its ETag.
     async fn put(&self, key: &str, content: Bytes) -> anyhow::Result<Option<String>> {
-        let path = Key::from(key);
+        let (path, content) = (Key::from(key), self.encrypt(key, content)?);
         let put = retry_once(|| transfer::upload(&*self.objects, &path, content.clone())).await;
         if let Err(error) = &put
             && !matches!(error, object_store::Error::Generic { .. })
@@ -191,9 +200,10 @@ impl Store {
                     self.url
                 )
             }),
-            result => result
-                .map(Some)
-                .with_context(|| format!("reading {key} from {}", self.url)),
+            result => {
+                let stored = result.with_context(|| format!("reading {key} from {}", self.url))?;
+                self.decrypt(key, stored).map(Some)
+            }
         }
     }
 

@@ -11,6 +11,7 @@ use portcullis_consensus::{Connector, Consensus};
 use portcullis_domain::id::{ClusterId, Digest, NodeId};
 use portcullis_domain::mutant;
 use portcullis_domain::replica_placement::Layout;
+use portcullis_identity::backup_key::BackupKey;
 use portcullis_identity::recovery_key::RecoveryKey;
 use portcullis_personal::{Lookup, Record};
 use portcullis_proto::internal::v1 as pb;
@@ -278,15 +279,22 @@ impl Peers {
 
     /// Returns the wrapping key of the first peer that responds with one.
     pub(super) async fn fetch_wrapping_key(&self) -> Option<RecoveryKey> {
-        for mut peer in self.all() {
+        self.fetch_keys().await.iter().find_map(|keys| keys.key.parse().ok())
+    }
+
+    /// Returns the backup key of each peer that responds with one.
+    pub(super) async fn fetch_backup_keys(&self) -> Vec<BackupKey> {
+        let responses = self.fetch_keys().await;
+        Vec::from_iter(responses.iter().filter_map(|keys| keys.backup_key.parse().ok()))
+    }
+
+    async fn fetch_keys(&self) -> Vec<pb::GetWrappingKeyResponse> {
+        let requests = self.all().into_iter().map(|mut peer| async move {
             let request = request_with_cluster_id(self.cluster, pb::GetWrappingKeyRequest {});
             let response = timeout(self.response_timeout(peer.node), peer.client.get_wrapping_key(request)).await;
-            let response = response.ok().and_then(Result::ok);
-            if let Some(key) = response.and_then(|response| response.into_inner().key.parse().ok()) {
-                return Some(key);
-            }
-        }
-        None
+            Some(response.ok()?.ok()?.into_inner())
+        });
+        Vec::from_iter(futures::future::join_all(requests).await.into_iter().flatten())
     }
 
     fn response_timeout(&self, node: NodeId) -> Duration {

@@ -119,6 +119,7 @@ impl PersonalRecords for ReplicaService {
         let key = self.0.local_wrapping_key().map(|key| key.to_string());
         Ok(Response::new(pb::GetWrappingKeyResponse {
             key: key.unwrap_or_default(),
+            backup_key: self.0.local_backup_key().map(|key| key.to_string()).unwrap_or_default(),
         }))
     }
 }

@@ -186,13 +186,13 @@ fn start_maintenance(startup: &Startup, peers: &Peers, personal: &PersonalData) 
         [consensus, heartbeats],
         alarms::watch(consensus, heartbeats, stop)
     );
-    let data_dir = &config.node.data_dir;
+    let (data_dir, needs_key) = (&config.node.data_dir, config.tls.is_some());
     supervise!(
         tasks,
         "backup-alarms",
         stop,
         [data_dir, platform, consensus],
-        backup::alarms::watch(data_dir, platform, consensus, stop)
+        backup::alarms::watch(data_dir, needs_key, platform, consensus, stop)
     );
     let (port_time, deadlines) = (&startup.port_time, config.visits.deadlines());
     supervise!(

@@ -96,7 +96,10 @@ pub struct SetupArgs {
     /// Restore a test copy, even if the office still runs.
     #[arg(long, requires = "restore")]
     pub(crate) rehearsal: bool,
-    /// File with the recovery key, or - for standard input. A restore then keeps the CA, and a member gets it.
+    /// Replace the CA and the recovery key, because a machine was stolen.
+    #[arg(long, requires = "restore")]
+    pub(crate) new_ca: bool,
+    /// File with the recovery key, or - for standard input. A restore needs it, and a member gets the CA with it.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["rejoin", "invite", "renew"])]
     pub(crate) recovery_key: Option<PathBuf>,
     /// Only exchange settings with the other members, and renew the certificates that are due. This also happens automatically.

@@ -1,6 +1,7 @@
 //! `portcullis cluster backup`, `list-backups` and `check-backup`.
 
 pub(crate) mod jobs;
+pub(crate) mod key;
 mod mount;
 mod nodes;
 mod restore_test;
@@ -10,11 +11,13 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use anyhow::Context as _;
 use portcullis_consensus::ReferencedReadings;
+use portcullis_identity::backup_key::{BACKUP_KEY_FILE, BackupKey};
 use portcullis_server::backup::store::{BackupRecord, Catalog, Store, UploadReport};
 use portcullis_server::backup::{self, Backup, MissingPersonalRecords};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
+use self::key::KeyArgs;
 use self::mount::Mount;
 pub(crate) use self::mount::NEW_STORE_MARKER;
 use self::nodes::RemoteNodes;
@@ -82,6 +85,8 @@ pub(crate) struct SourceArgs {
     /// ID of a backup in the store; by default the newest. Required for a restore if the store holds several clusters.
     #[arg(long, value_name = "ID")]
     backup: Option<String>,
+    #[command(flatten)]
+    pub(crate) key: KeyArgs,
 }
 
 /// A backup in a local directory, possibly downloaded from a store.
@@ -124,6 +129,7 @@ impl SourceArgs {
     pub(crate) async fn find_in_store(
         &self,
         scratch: &Path,
+        key: Option<BackupKey>,
     ) -> Result<Option<(Store, BackupRecord, TempDir)>, Failure> {
         let Some(url) = store_url(&self.from) else {
             if self.backup.is_some() {
@@ -135,7 +141,7 @@ impl SourceArgs {
             return Ok(None);
         };
         let lookup = async {
-            let store = Store::open(url)?;
+            let store = Store::open(url)?.with_key(key);
             let record = store.find(self.backup.as_deref()).await?;
             Ok((store, record, create_work_dir(scratch)?))
         };
@@ -143,8 +149,8 @@ impl SourceArgs {
     }
 
     /// Returns the backup as a local directory. A backup in a store is first downloaded into `scratch`.
-    async fn fetch(&self, scratch: &Path) -> Result<LocalBackup, Failure> {
-        let Some((store, record, work_dir)) = self.find_in_store(scratch).await? else {
+    async fn fetch(&self, scratch: &Path, key: Option<BackupKey>) -> Result<LocalBackup, Failure> {
+        let Some((store, record, work_dir)) = self.find_in_store(scratch, key).await? else {
             return Ok(LocalBackup {
                 directory: self.from.clone(),
                 with_readings: self
@@ -302,7 +308,7 @@ async fn write_backup(
 ) -> Result<Exit, Failure> {
     let now_ms = now_ms();
     let store = store_url(&args.to)
-        .map(Store::open)
+        .map(|url| Store::open(url)?.with_key_of(data_dir))
         .transpose()
         .map_err(|error| to_failure(&error))?;
     if let Some(mount) = mount {
@@ -372,6 +378,10 @@ async fn back_up_to_store(
             layout.key_values(&[
                 ("backup", format!("{} in {}", record.id, args.to.display())),
                 ("off site", if off_site { "yes" } else { "no" }.to_owned()),
+                (
+                    "encrypted",
+                    if record.key_id.is_some() { "yes" } else { "no" }.to_owned(),
+                ),
                 ("cluster", record.cluster.clone()),
                 ("log", format!("{} entries", record.log_size)),
                 ("raw readings", describe_stored_readings(&record)),
@@ -443,7 +453,7 @@ fn stored_backup_json(record: &BackupRecord) -> Value {
         "id": record.id, "cluster_id": record.cluster, "node": record.node, "made_at_ms": record.made_ms,
         "log_size": record.log_size,
         "log_root": record.log_root, "with_readings": record.readings_through == record.log_size,
-        "readings_missing": record.missing.len(),
+        "readings_missing": record.missing.len(), "key_id": record.key_id,
         "personal_records_missing": record.personal_gap.map(|gap| gap.missing),
     })
 }
@@ -457,13 +467,14 @@ fn describe_stored_readings(record: &BackupRecord) -> String {
 }
 
 pub(crate) async fn list(output: &mut Output, url: &str) -> Result<Exit, Failure> {
-    const COLUMNS: [Column<'_>; 6] = [
+    const COLUMNS: [Column<'_>; 7] = [
         Column::key("ID"),
         Column::key("MADE"),
         Column::main("ENTRIES").numeric(),
         Column::main("READINGS"),
         Column::main("PERSONAL DATA"),
         Column::extra("CLUSTER"),
+        Column::main("KEY"),
     ];
     let Catalog { backups, damaged } = async { Store::open(url)?.full_catalog().await }
         .await
@@ -479,6 +490,7 @@ pub(crate) async fn list(output: &mut Output, url: &str) -> Result<Exit, Failure
                     describe_stored_readings(record),
                     describe_personal_data(record.personal_gap),
                     record.cluster.clone(),
+                    record.key_id.clone().unwrap_or_else(|| "not encrypted".to_owned()),
                 ]
             };
             match backups.is_empty() && !layout.is_csv() {
@@ -514,6 +526,11 @@ async fn back_up_to_directory(
         || backup_json(&created),
         |layout| render_backup(&created, to, layout, readings_text),
     )?;
+    if data_dir.join(BACKUP_KEY_FILE).exists() {
+        print_stderr(
+            "This copy is not encrypted. For an encrypted backup, give --to as a URL, such as file:///srv/backups.",
+        );
+    }
     let exit = report_gaps_and_damage(created.personal, &created.damage);
     if with_readings && !readings.missing.is_empty() {
         let fetch_error = created.unasked.as_ref();
@@ -538,9 +555,16 @@ fn read_error_to_failure(error: &anyhow::Error) -> Failure {
 }
 
 /// Verifies a backup by reading it in full.
-pub(crate) async fn check(output: &mut Output, args: &CheckBackupArgs) -> Result<Exit, Failure> {
+pub(crate) async fn check(
+    global: &GlobalOptions,
+    output: &mut Output,
+    args: &CheckBackupArgs,
+) -> Result<Exit, Failure> {
     set_private_umask();
-    let fetched = args.source.fetch(&std::env::temp_dir()).await?;
+    let fetched = args
+        .source
+        .fetch(&std::env::temp_dir(), args.source.key.load(global, None)?)
+        .await?;
     let is_backup = fetched.directory.join(backup::MANIFEST).exists();
     let checked = backup::check(&fetched.directory);
     let mut checked = checked.map_err(|error| {

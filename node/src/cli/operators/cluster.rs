@@ -10,13 +10,14 @@ use portcullis_wire::context::Context;
 use serde_json::json;
 use tokio::time::{Instant, sleep, timeout_at};
 
+use super::backup::key::{BackupKeyArgs, KeyArgs};
 use super::backup::{BackupArgs, CheckBackupArgs, TestRestoreArgs};
 use super::node::NodeRunArgs;
 use super::promote::PromoteArgs;
 use super::restore::{RecoverArgs, RestoreArgs};
+use super::upgrade;
 use super::upgrade::UpgradeCommand;
 use super::wait::WaitArgs;
-use super::{import, upgrade};
 use crate::cli::common::request::{RequestOptions, build_context, print_receipt, to_proto_context};
 use crate::cli::getting_started::status;
 use crate::cli::json::to_json;
@@ -79,6 +80,8 @@ Examples:
         /// Unused data directory or personal data store, backup directory, or URL of a backup store.
         #[arg(long, value_name = "DIR|URL")]
         from: PathBuf,
+        #[command(flatten)]
+        key: KeyArgs,
     },
     /// Bootstrap a new cluster from running nodes that are not in a cluster yet.
     #[command(after_help = "\
@@ -161,6 +164,13 @@ Examples:
 Example:
   portcullis cluster test-restore --config /etc/portcullis/node.toml --from s3://backups/north")]
     TestRestore(TestRestoreArgs),
+    /// Confirm that you have the recovery key, which a restore needs. In a cluster without `setup`, first create it.
+    ///
+    /// Run it on one member; the others follow within seconds.
+    #[command(after_help = "\
+Example:
+  portcullis cluster backup-key")]
+    BackupKey(BackupKeyArgs),
     /// Verify a backup and create a new cluster from it.
     ///
     /// Writes the data directory of the new cluster's first node. Other nodes join it with empty directories and new
@@ -240,7 +250,6 @@ pub(crate) async fn run(cluster: &Cluster, output: &mut Output, command: Cluster
         ClusterCommand::Replace { old, with, options } => replace(cluster, output, old, &with, &options).await,
         ClusterCommand::TransferLeader { node, options } => transfer_leader(cluster, output, node, &options).await,
         ClusterCommand::Upgrade(command) => upgrade::run(cluster, output, command).await,
-        ClusterCommand::ImportReadings { from } => import::import(cluster, output, &from).await,
         ClusterCommand::SetCopies {
             copies,
             reason,
@@ -287,8 +296,10 @@ pub(crate) async fn run(cluster: &Cluster, output: &mut Output, command: Cluster
         | ClusterCommand::Wait(_)
         | ClusterCommand::Backup(_)
         | ClusterCommand::ListBackups { .. }
+        | ClusterCommand::ImportReadings { .. }
         | ClusterCommand::CheckBackup(_)
         | ClusterCommand::TestRestore(_)
+        | ClusterCommand::BackupKey(_)
         | ClusterCommand::Restore(_)
         | ClusterCommand::Promote(_)
         | ClusterCommand::Recover(_) => Ok(Exit::Ok),

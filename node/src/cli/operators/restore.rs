@@ -9,14 +9,13 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 use portcullis_config::NodeConfig;
 use portcullis_domain::id::{ClusterId, NodeId};
-use portcullis_server::backup::store::Store;
 use portcullis_server::backup::{self, Backup};
 use serde_json::json;
 
 use self::undone::UndoneChanges;
 use super::backup::{
     SourceArgs, create_work_dir, describe_personal_data, describe_readings, report_damage, set_private_umask,
-    store_url, to_failure,
+    to_failure,
 };
 use crate::cli::common::this_node;
 use crate::failure::{Exit, Failure};
@@ -108,8 +107,8 @@ pub(crate) async fn restore(output: &mut Output, args: &RestoreArgs) -> Result<E
     let owner = config.as_ref().and_then(|_| Owner::for_path(&data_dir));
     let cluster = args.cluster_id.unwrap_or_else(|| ClusterId(rand::random()));
     args.source.require_single_cluster().await?;
-    let (store, scratch) = (store_url(&args.source.from), parent_of(&data_dir));
-    let stored = args.source.find_in_store(&scratch).await?;
+    let (key, scratch) = (args.source.key.given()?, parent_of(&data_dir));
+    let stored = args.source.find_in_store(&scratch, key.clone()).await?;
     if !args.rehearsal || node == NodeId::NONE {
         let ledger = match &stored {
             Some((store, record, work_dir)) => Box::pin(store.read_ledger(record, work_dir.path())).await,
@@ -129,27 +128,29 @@ pub(crate) async fn restore(output: &mut Output, args: &RestoreArgs) -> Result<E
             node = NodeId(used.map(|id| id.0).max().unwrap_or(0) + 1);
         }
     }
-    let restored = match stored {
+    let (restored, store) = match stored {
         Some((store, record, work_dir)) => {
-            Box::pin(store.restore(&record, work_dir.path(), &data_dir, cluster, node, &address)).await
+            let restored = Box::pin(store.restore(&record, work_dir.path(), &data_dir, cluster, node, &address)).await;
+            (restored, Some(store))
         }
-        None => backup::restore(&args.source.from, &data_dir, cluster, node, &address),
+        None => (
+            backup::restore(&args.source.from, &data_dir, cluster, node, &address),
+            None,
+        ),
     };
     let mut backup = restored.map_err(|error| to_failure(&error))?;
     let mut personal_data_sources = Vec::new();
-    if let Some(url) = store {
-        let fill_result = async {
-            Store::open(url)?
-                .fill_missing_records(&mut backup, &data_dir, &scratch)
-                .await
-        }
-        .await;
+    if let Some(key) = key {
+        key.save(&data_dir).map_err(|error| to_failure(&error.into()))?;
+    }
+    if let Some(store) = &store {
+        let fill_result = store.fill_missing_records(&mut backup, &data_dir, &scratch).await;
         personal_data_sources =
             fill_result.unwrap_or_else(|error| vec![format!("the other backups could not be read: {error:#}")]);
     }
     let chown_result = owner.map(|owner| owner.chown_root_files(&data_dir)).transpose();
     chown_result.map_err(|error| to_failure(&error))?;
-    let undone = UndoneChanges::find_and_store(&data_dir, backup.manifest.cluster, store, &scratch).await;
+    let undone = UndoneChanges::find_and_store(&data_dir, backup.manifest.cluster, store.as_ref(), &scratch).await;
     let undone = undone.map_err(|error| to_failure(&error))?;
     let mut next_steps = match &config {
         _ if args.for_setup => Vec::new(),

@@ -10,7 +10,7 @@ use super::{Installation, stop};
 use crate::support::{STORED_OFFICE_ADDRESS, eventually, unpack_stored_office};
 
 /// Returns the files below `directory`, with their content.
-fn files_in(directory: &Path) -> BTreeSet<(PathBuf, Vec<u8>)> {
+pub(super) fn files_in(directory: &Path) -> BTreeSet<(PathBuf, Vec<u8>)> {
     let mut files = BTreeSet::new();
     for entry in std::fs::read_dir(directory).unwrap() {
         let path = entry.unwrap().path();
@@ -136,7 +136,7 @@ async fn a_rehearsal_leaves_the_backups_and_documents_of_the_office_alone() {
 
 #[tokio::test]
 #[ignore = "slow: setup"]
-async fn a_backup_yields_the_signing_key_of_the_log_only_with_the_recovery_key() {
+async fn a_backup_yields_the_signing_key_of_the_log_unless_the_ca_is_replaced() {
     let mut office = Installation::new();
     let setup = office.setup("--address 127.0.0.1").await;
     let trusted = office.log_key().await;
@@ -162,13 +162,21 @@ async fn a_backup_yields_the_signing_key_of_the_log_only_with_the_recovery_key()
     assert_ne!(with_key.run(&follow).await["key"], trusted);
     stop(setup).await;
 
-    let mut without_key = Installation::new();
-    let setup = without_key.setup(&restore).await;
-    let refusal = without_key.try_run("log key").await.unwrap_err();
+    let mut with_new_ca = Installation::new();
+    std::fs::copy(with_key.path("key.txt"), with_new_ca.path("key.txt")).unwrap();
+    let setup = with_new_ca
+        .setup(&format!("{restore} --recovery-key key.txt --new-ca"))
+        .await;
+    assert_ne!(
+        with_new_ca.summary["authority_sha256"],
+        office.summary["authority_sha256"]
+    );
+    assert!(with_new_ca.summary["recovery_key"].is_string());
+    let refusal = with_new_ca.try_run("log key").await.unwrap_err();
     assert!(refusal.contains("log rotate-key --lost"), "{refusal}");
-    without_key.run("log rotate-key --lost --reason restored").await;
-    assert_ne!(without_key.log_key().await, trusted);
-    without_key.try_run(&follow).await.unwrap_err();
+    with_new_ca.run("log rotate-key --lost --reason restored").await;
+    assert_ne!(with_new_ca.log_key().await, trusted);
+    with_new_ca.try_run(&follow).await.unwrap_err();
     stop(setup).await;
 }
 

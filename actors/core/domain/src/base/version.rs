@@ -172,6 +172,7 @@ rules! {
     V8 MissingInputIsAwaited "A refused document, omitted goods, a mistyped master bill or a silent partner suspends a release until the input arrives.",
     V8 OnlyCustomsStopsForeignCargo "Another terminal's refused document or reported exit only raises an alarm, and leaves the release alone.",
     V8 ConsignmentsCountOnce "A bill that is sent again under a new number, with the same code and mass, adds no mass.",
+    V8 BackupsAreEncrypted "A node that has a backup key encrypts what it writes to a backup store.",
 }
 
 impl Version {

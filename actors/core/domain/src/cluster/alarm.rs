@@ -174,9 +174,13 @@ pub enum BackupAlarm {
     Node(NodeId),
     /// The store containing this node's last backup may retain erased data.
     Erasure(NodeId),
+    /// This node's backups are not encrypted, or nobody has confirmed the recovery key that they need.
+    Key(NodeId),
 }
 
-canonical!(enum BackupAlarm { 1 => Failed, 2 => Overdue, 3 => TestFailed, 9 => Node(node), 10 => Erasure(node) });
+canonical!(enum BackupAlarm {
+    1 => Failed, 2 => Overdue, 3 => TestFailed, 9 => Node(node), 10 => Erasure(node), 11 => Key(node)
+});
 
 /// The kinds of alarm raised after a restore.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -308,6 +312,7 @@ impl AlarmKey {
             Self::Webhook(_) => Version::V3,
             Self::Mail | Self::Certificate(_) | Self::Split(_) => Version::V7,
             Self::Witness(_) => Version::V3,
+            Self::Backup(BackupAlarm::Key(_)) => Version::V8,
             Self::Backup(_) => Version::V6,
             Self::Fairness => Version::V3,
             Self::Late(_) | Self::Manifest(_) | Self::Storage(_) => Version::V4,
@@ -340,6 +345,7 @@ impl fmt::Display for AlarmKey {
             Self::Backup(BackupAlarm::TestFailed) => f.write_str("test-failed"),
             Self::Backup(BackupAlarm::Node(node)) => write!(f, "node:{}", node.0),
             Self::Backup(BackupAlarm::Erasure(node)) => write!(f, "erasure:{}", node.0),
+            Self::Backup(BackupAlarm::Key(node)) => write!(f, "key:{}", node.0),
             Self::Drift(chart) => write!(f, "{chart}"),
             Self::Node(node) | Self::Clock(node) | Self::Disk(node) | Self::Archive(node) | Self::Algorithm(node) => {
                 write!(f, "{}", node.0)
@@ -413,6 +419,7 @@ impl FromStr for AlarmKey {
             Some(("backup", rest)) => match rest.split_once(':') {
                 Some(("node", node)) => node.parse().map(BackupAlarm::Node).map(Self::Backup),
                 Some(("erasure", node)) => node.parse().map(BackupAlarm::Erasure).map(Self::Backup),
+                Some(("key", node)) => node.parse().map(BackupAlarm::Key).map(Self::Backup),
                 _ => Err(invalid()),
             },
             Some(("lost", readings)) => readings.parse().map(Self::Lost).map_err(|_| invalid()),

@@ -194,6 +194,7 @@ pub(crate) fn remedy(alarm: &pb::Alarm) -> String {
         "lost" | "lost-personal" => say!("remedy-lost"),
         "archive" => say!("remedy-archive"),
         "backup" if alarm.name.starts_with("backup:erasure:") => say!("remedy-backup-erasure"),
+        "backup" if alarm.name.starts_with("backup:key:") => say!("remedy-backup-key"),
         "backup" if alarm.name.starts_with("backup:node:") => say!("remedy-backup-node"),
         "backup" => say!("remedy-backup"),
         "security" => say!("remedy-security"),

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use portcullis_domain::id::{Digest, NodeId};
 use serde::{Deserialize, Serialize};
 
-use super::backup_record::matches_digest_in_key;
+use super::backup_record::{matches_digest_in_key, root_of};
 use super::inventory::Inventory;
 use super::segments::digest_prefix;
 use super::{BackupRecord, Store};
@@ -36,7 +36,7 @@ fn key_hash(key: &str) -> u64 {
 }
 
 pub(super) fn prefix(backup: &BackupRecord) -> String {
-    format!("{}/{DIRECTORY}/{}/", backup.cluster, backup.node)
+    format!("{}/{DIRECTORY}/{}/", backup.root(), backup.node)
 }
 
 /// Splits a file into pieces of whole lines, omitting an unterminated last line.
@@ -105,15 +105,15 @@ pub(super) async fn upload(
         }
     }
     if inventory.progress().reread_all {
-        quarantine(inventory, &backup.cluster).await?;
+        quarantine(inventory, &backup.root()).await?;
     }
     Ok(files.values().map(|file| file.bytes).sum())
 }
 
 /// Quarantines corrupt pieces that this node could not replace. Otherwise, if their source node is gone, every test
 /// restore would fail.
-async fn quarantine(inventory: &Inventory<'_>, cluster: &str) -> anyhow::Result<()> {
-    for (key, _) in Vec::from_iter(inventory.objects_with_prefix(format!("{cluster}/{DIRECTORY}/"))) {
+async fn quarantine(inventory: &Inventory<'_>, root: &str) -> anyhow::Result<()> {
+    for (key, _) in Vec::from_iter(inventory.objects_with_prefix(format!("{root}/{DIRECTORY}/"))) {
         if let Some(piece) = inventory
             .store
             .get_or_empty_if_cold(key)
@@ -124,7 +124,9 @@ async fn quarantine(inventory: &Inventory<'_>, cluster: &str) -> anyhow::Result<
             if inventory.store.is_cold(key).await {
                 continue;
             }
-            inventory.put(&key.replacen('/', "/damaged/", 1), piece).await?;
+            inventory
+                .put(&key.replacen(root, &format!("{root}/damaged"), 1), piece)
+                .await?;
             inventory.store.delete(key).await;
             inventory.progress().lost.insert(key.clone());
         }
@@ -133,6 +135,16 @@ async fn quarantine(inventory: &Inventory<'_>, cluster: &str) -> anyhow::Result<
 }
 
 impl Store {
+    /// Lists the plain pieces, and those that the store's key opens.
+    async fn access_log_keys(&self, backup: &BackupRecord) -> anyhow::Result<Vec<String>> {
+        let mut keys = Vec::new();
+        for key_id in BTreeSet::from([None, self.key_id()]) {
+            let folder = format!("{}/{DIRECTORY}", root_of(&backup.cluster, key_id.as_deref()));
+            keys.extend(self.objects_under(&folder).await?.into_keys());
+        }
+        Ok(keys)
+    }
+
     /// Merges the access logs uploaded by all nodes into a backup directory. Returns descriptions of corrupt or missing
     /// data.
     pub(super) async fn download_access_log(&self, backup: &BackupRecord, to: &Path) -> anyhow::Result<Vec<String>> {
@@ -140,11 +152,7 @@ impl Store {
         let mut downloaded = BTreeMap::new();
         let (mut needs_listing, mut corrupt) = (true, Vec::new());
         while std::mem::take(&mut needs_listing) {
-            for key in self
-                .objects_under(&format!("{}/{DIRECTORY}", backup.cluster))
-                .await?
-                .into_keys()
-            {
+            for key in self.access_log_keys(backup).await? {
                 let day = key
                     .rsplit('/')
                     .nth(1)

@@ -12,6 +12,10 @@ use crate::backup::MissingPersonalRecords;
 pub(super) const FORMAT_FILES: u32 = 1;
 /// The format with snapshot deltas and segments of personal records.
 pub(super) const FORMAT_DELTAS: u32 = 2;
+/// Format 2 with encrypted objects.
+pub(super) const FORMAT_ENCRYPTED: u32 = 3;
+/// Precedes a key's ID in the name of the folder with its objects.
+pub(super) const KEY_PREFIX: &str = "key-";
 /// A record's first field holds the SHA-256 of the remaining text. Records from 0.4.0 and earlier lack this field.
 const CHECKSUM_PREFIX: &str = "{\"sha256\":\"";
 
@@ -56,6 +60,9 @@ pub struct BackupRecord {
     /// Size of the access log that the node has uploaded.
     #[serde(default)]
     pub(super) access_log_bytes: u64,
+    /// In format 3, the ID of the key that encrypts the objects.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key_id: Option<String>,
 }
 
 /// A snapshot as a chain of compressed deltas. The first, the base, is against an empty file.
@@ -94,7 +101,7 @@ impl BackupRecord {
             Some((checksum, fields)) => Digest::of(fields.as_bytes()).to_string() == checksum,
             None => value["format"] == FORMAT_FILES,
         };
-        if intact && value["format"].as_u64() > Some(FORMAT_DELTAS.into()) {
+        if intact && value["format"].as_u64() > Some(FORMAT_ENCRYPTED.into()) {
             return Err(RecordError::NewerFormat);
         }
         let backup = serde_json::from_value::<Self>(value).ok();
@@ -116,6 +123,15 @@ impl BackupRecord {
             .and_then(|name| name.strip_suffix(".snap"));
         index.is_some_and(|index| index.parse::<u64>().is_ok())
             && self.personal.keys().all(|name| BackupParts::is_valid_name(name))
+            && self
+                .key_id
+                .iter()
+                .all(|id| id.bytes().all(|digit| digit.is_ascii_hexdigit()))
+    }
+
+    /// Returns the folder of the backup's objects.
+    pub fn root(&self) -> String {
+        root_of(&self.cluster, self.key_id.as_deref())
     }
 
     pub(super) fn key(&self) -> String {
@@ -123,7 +139,7 @@ impl BackupRecord {
     }
 
     pub(super) fn personal_key(&self, digest: &str) -> String {
-        format!("{}/personal/{}/{digest}", self.cluster, self.node)
+        format!("{}/personal/{}/{digest}", self.root(), self.node)
     }
 
     pub(super) fn personal_keys(&self) -> impl Iterator<Item = String> {
@@ -139,7 +155,7 @@ impl BackupRecord {
     }
 
     pub(super) fn delta_key(&self, digest: &str) -> String {
-        format!("{}/state/{}/{digest}", self.cluster, self.node)
+        format!("{}/state/{}/{digest}", self.root(), self.node)
     }
 
     /// Returns the keys of the objects that are pruned once no backup refers to them.
@@ -153,12 +169,20 @@ impl BackupRecord {
     }
 
     pub(super) fn bundle_key(&self, number: u64) -> String {
-        format!("{}/{}", self.cluster, bundle_path(number))
+        format!("{}/{}", self.root(), bundle_path(number))
     }
 
     pub(super) fn reading_key(&self, inspection: InspectionNo, digest: Digest) -> String {
-        format!("{}/readings/{}/{digest}", self.cluster, inspection.0)
+        format!("{}/{digest}", self.readings_folder(inspection))
     }
+
+    pub(super) fn readings_folder(&self, inspection: InspectionNo) -> String {
+        format!("{}/readings/{}", self.root(), inspection.0)
+    }
+}
+
+pub(super) fn root_of(cluster: &str, key_id: Option<&str>) -> String {
+    key_id.map_or_else(|| cluster.to_owned(), |id| format!("{cluster}/{KEY_PREFIX}{id}"))
 }
 
 pub(super) fn bundle_path(number: u64) -> String {
@@ -189,7 +213,7 @@ mod tests {
             flipped[bit / 8] ^= 1 << (bit % 8);
             assert_eq!(decode(&flipped), Err(RecordError::Damaged), "{bit}");
         }
-        backup.format += 1;
+        backup.format = FORMAT_ENCRYPTED + 1;
         assert_eq!(
             decode(backup.to_json().unwrap().as_bytes()),
             Err(RecordError::NewerFormat)

@@ -19,12 +19,12 @@ use super::{DAY_MS, Store, UploadReport};
 use crate::backup::{RunningNodes, offline_settings};
 
 /// A stopped node with one reading of 300 kB and one day of access log per visit, after its first backup.
-struct Site {
-    data_dir: TempDir,
-    readings: BTreeMap<Digest, Bytes>,
-    reading_keys: Vec<String>,
-    bucket: Arc<Bucket>,
-    store: Store,
+pub(super) struct Site {
+    pub(super) data_dir: TempDir,
+    pub(super) readings: BTreeMap<Digest, Bytes>,
+    pub(super) reading_keys: Vec<String>,
+    pub(super) bucket: Arc<Bucket>,
+    pub(super) store: Store,
 }
 
 impl RunningNodes for Site {
@@ -38,7 +38,7 @@ impl RunningNodes for Site {
 }
 
 impl Site {
-    async fn new(visits: u8) -> Self {
+    pub(super) async fn new(visits: u8) -> Self {
         let mut driver = LedgerDriver::at_version(Version::NEWEST);
         let lanes = (1..=visits).map(|visit| build::lane(LaneId(visit.into()), "T1", &[Modality::Weighbridge]));
         driver.install_lanes(lanes).unwrap();
@@ -84,7 +84,7 @@ impl Site {
     }
 
     /// Returns the report, and the reads and listings that the bucket received.
-    async fn back_up(&self, after_ms: u64) -> (UploadReport, Vec<String>) {
+    pub(super) async fn back_up(&self, after_ms: u64) -> (UploadReport, Vec<String>) {
         let backup = self
             .store
             .create_backup(self.data_dir.path(), true, 14, 20_000 * DAY_MS + after_ms, self);

@@ -15,6 +15,8 @@ use object_store::{ObjectMeta, ObjectStoreExt as _};
 use portcullis_consensus::{Disk as _, StdDisk, blob_key};
 use portcullis_domain::id::Digest;
 
+use super::backup_record::KEY_PREFIX;
+use super::encryption::stored_size;
 use super::{Store, retry_once};
 use crate::archive::transfer::with_default_timeout;
 
@@ -90,7 +92,8 @@ fn read_digests(file: &Path) -> Option<BTreeSet<Digest>> {
 fn oldest_keys(listed: &BTreeMap<String, ObjectMeta>) -> Vec<String> {
     let mut oldest = BTreeMap::new();
     for (key, object) in listed {
-        let class = (key.split('/').nth(1), object.size >= MIN_TIER_TRANSITION_BYTES);
+        let kind = key.split('/').skip(1).find(|part| !part.starts_with(KEY_PREFIX));
+        let class = (kind, object.size >= MIN_TIER_TRANSITION_BYTES);
         let known = oldest.entry(class).or_insert(object);
         if object.last_modified < known.last_modified {
             *known = object;
@@ -99,21 +102,21 @@ fn oldest_keys(listed: &BTreeMap<String, ObjectMeta>) -> Vec<String> {
     oldest.into_values().map(|object| object.location.to_string()).collect()
 }
 
-async fn list_without_readings(store: &Store, cluster: &str) -> anyhow::Result<BTreeMap<String, ObjectMeta>> {
+async fn list_without_readings(store: &Store, root: &str) -> anyhow::Result<BTreeMap<String, ObjectMeta>> {
     let mut listed = BTreeMap::new();
     for kind in ["looks", "personal", "state", "tlog"] {
-        listed.append(&mut store.objects_under(&format!("{cluster}/{kind}")).await?);
+        listed.append(&mut store.objects_under(&format!("{root}/{kind}")).await?);
     }
     Ok(listed)
 }
 
 impl<'a> Inventory<'a> {
-    pub(super) async fn load(store: &'a Store, cluster: &str, cache: &Path) -> anyhow::Result<Self> {
+    pub(super) async fn load(store: &'a Store, root: &str, cache: &Path) -> anyhow::Result<Self> {
         let suspects = read_digests(&cache.join(SUSPECT_FILE));
         let inventory = Self {
             store,
             cache: cache.to_owned(),
-            listed: list_without_readings(store, cluster).await?,
+            listed: list_without_readings(store, root).await?,
             listed_readings: OnceLock::new(),
             readings_deadline: OnceLock::new(),
             progress: Mutex::new(Progress {
@@ -136,16 +139,16 @@ impl<'a> Inventory<'a> {
     }
 
     /// Lists all readings, which are otherwise looked up one by one.
-    pub(super) async fn list_readings(&self, cluster: &str) -> anyhow::Result<()> {
-        let listed = self.store.objects_under(&format!("{cluster}/readings")).await?;
+    pub(super) async fn list_readings(&self, root: &str) -> anyhow::Result<()> {
+        let listed = self.store.objects_under(&format!("{root}/readings")).await?;
         self.detect_cold_objects(self.listed_readings.get_or_init(|| listed))
             .await;
         Ok(())
     }
 
     /// Lists everything but readings again, and drops all other fingerprints. The baseline covers the readings.
-    pub(super) async fn list_after_upload(&self, cluster: &str) -> anyhow::Result<BTreeMap<String, ObjectMeta>> {
-        let listed = list_without_readings(self.store, cluster).await?;
+    pub(super) async fn list_after_upload(&self, root: &str) -> anyhow::Result<BTreeMap<String, ObjectMeta>> {
+        let listed = list_without_readings(self.store, root).await?;
         let current = BTreeSet::from_iter(listed.values().filter_map(fingerprint_of));
         self.progress().verified.retain(|hash| current.contains(hash));
         Ok(listed)
@@ -282,7 +285,7 @@ impl<'a> Inventory<'a> {
         progress.uploaded_bytes += content.len() as u64;
         progress
             .verified
-            .extend(fingerprint(key, content.len() as u64, etag.as_deref()));
+            .extend(fingerprint(key, stored_size(key, content.len()), etag.as_deref()));
         Ok(())
     }
 
@@ -319,6 +322,7 @@ mod tests {
             url: "memory:///".to_owned(),
             remote: true,
             objects,
+            key: None,
             protection: Mutex::default(),
         };
         let cache = tempfile::tempdir().unwrap();

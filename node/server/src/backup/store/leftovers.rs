@@ -9,9 +9,6 @@ use portcullis_domain::ledger::Ledger;
 use super::prune::{GRACE_PERIOD_MS, delete_in_order};
 use super::{BackupRecord, DAY_MS, Store};
 
-/// A former cluster's objects, records first, so that a protected backup stays restorable. Access logs are never pruned.
-const FORMER_OBJECTS: [&str; 5] = ["backups", "personal", "state", "readings", "tlog"];
-
 impl Store {
     /// Deletes the files under `prefix` that an upload to a directory began at least `age_min` ago, and never finished.
     /// The store's library names them `KEY#NUMBER`, and hides them from listings.
@@ -21,7 +18,7 @@ impl Store {
         }
     }
 
-    fn directory_of(&self, prefix: &str) -> Option<PathBuf> {
+    pub(super) fn directory_of(&self, prefix: &str) -> Option<PathBuf> {
         let root = url::Url::parse(&self.url).ok().filter(|_| self.is_directory())?;
         Some(root.to_file_path().ok()?.join(prefix))
     }
@@ -40,7 +37,7 @@ impl Store {
         // Either clock may be ahead.
         let is_recent = |at_ms: u64| new_backup.made_ms.min(ledger.now().0).saturating_sub(at_ms) < kept_ms;
         for (former, _, restored_at) in ledger.former_clusters() {
-            if ledger.is_frozen() || is_recent(restored_at.0) {
+            if ledger.is_frozen() || self.has_unconfirmed_key() || is_recent(restored_at.0) {
                 continue;
             }
             let backups = self.catalog(&former.to_string()).await?.backups;
@@ -51,18 +48,23 @@ impl Store {
             {
                 continue;
             }
-            for kind in FORMER_OBJECTS {
-                let prefix = format!("{former}/{kind}");
-                if !delete_in_order(self, self.objects_under(&prefix).await?.into_keys().collect()).await {
-                    self.protection_mut().unpruned = true;
-                    return Ok(pruned);
-                }
-                // Only empty directories and interrupted uploads are left.
-                let _ = self.directory_of(&prefix).map(std::fs::remove_dir_all);
+            if !self.delete_cluster(&former.to_string()).await? {
+                self.protection_mut().unpruned = true;
+                return Ok(pruned);
             }
             pruned += backups.len();
         }
         Ok(pruned)
+    }
+
+    /// Deletes the records first, so that a protected backup stays restorable. Returns whether all is gone.
+    async fn delete_cluster(&self, cluster: &str) -> anyhow::Result<bool> {
+        let records = self.objects_under(&format!("{cluster}/backups")).await?;
+        let mut is_gone = delete_in_order(self, records.into_keys().collect()).await;
+        for key_id in self.roots(cluster).await? {
+            is_gone = is_gone && self.delete_root(cluster, key_id.as_deref()).await?;
+        }
+        Ok(is_gone)
     }
 }
 

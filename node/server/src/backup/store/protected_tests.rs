@@ -1,6 +1,7 @@
 //! Buckets that are versioned, locked, or have objects in an archive tier.
 
 use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
 use futures::StreamExt as _;
@@ -16,11 +17,12 @@ use portcullis_domain::id::Digest;
 use super::inventory::Inventory;
 use super::{BackupRecord, Store, access_log, prune};
 
-/// A mock bucket that rejects all deletes. Unless it is versioned, it also refuses to overwrite an object.
+/// A mock bucket that rejects deletes by default. Unless it is versioned, it also refuses to overwrite an object.
 #[derive(Debug, Default)]
 pub(super) struct Bucket {
     pub(super) objects: InMemory,
     versioned: bool,
+    pub(super) allows_deletes: AtomicBool,
     /// The objects in an archive tier, which cannot be read.
     cold: Mutex<BTreeSet<Path>>,
     /// The reads and listings so far.
@@ -65,6 +67,9 @@ impl ObjectStore for Bucket {
     }
 
     fn delete_stream(&self, paths: BoxStream<'static, Result<Path>>) -> BoxStream<'static, Result<Path>> {
+        if self.allows_deletes.load(Ordering::Relaxed) {
+            return self.objects.delete_stream(paths);
+        }
         paths.map(|path| Err(denied(&path?, "AccessDenied"))).boxed()
     }
 
@@ -91,6 +96,7 @@ pub(super) fn open(versioned: bool) -> (Arc<Bucket>, Store) {
         url: "memory:///".to_owned(),
         remote: true,
         objects: bucket.clone(),
+        key: None,
         protection: Mutex::default(),
     };
     (bucket, store)

@@ -22,9 +22,13 @@ pub(super) async fn after_backup(
     reader: &HistoryReader,
     keep_days: u32,
 ) -> anyhow::Result<usize> {
-    let (store, cluster) = (inventory.store, &new_backup.cluster);
+    let (store, root) = (inventory.store, new_backup.root());
     // Other nodes may have added backups during the upload.
-    let Catalog { backups, damaged } = store.cached_catalog(cluster, Some(&inventory.cache)).await?;
+    let Catalog { mut backups, damaged } = store
+        .cached_catalog(&new_backup.cluster, Some(&inventory.cache))
+        .await?;
+    let mut pruned = store.retire_other_roots(new_backup, &backups, reader).await?;
+    backups.retain(|backup| backup.key_id == new_backup.key_id);
     let is_recent = |at_ms: u64| new_backup.made_ms.saturating_sub(at_ms) < GRACE_PERIOD_MS;
     let times: Vec<u64> = backups.iter().map(|backup| backup.made_ms).collect();
     let mut kept = retained_indexes(&times, keep_days, new_backup.made_ms);
@@ -33,9 +37,9 @@ pub(super) async fn after_backup(
     let latest_per_node: BTreeMap<u64, usize> = backups.iter().map(|backup| backup.node).zip(0..).collect();
     kept.extend(latest_per_node.into_values().filter(|index| is_recent(times[*index])));
     let Some(&first_kept) = kept.first() else {
-        return Ok(0);
+        return Ok(pruned);
     };
-    let (mut garbage, mut pruned, mut delete_failed) = (BTreeSet::new(), 0, false);
+    let (mut garbage, mut delete_failed) = (BTreeSet::new(), false);
     // Delete a backup's record before its snapshot and personal data, so that a deletion-protected backup stays
     // restorable.
     for (index, backup) in backups.iter().enumerate() {
@@ -48,7 +52,7 @@ pub(super) async fn after_backup(
             for event in reader.reading_refs_in(backup.log_size..backups[index + 1].log_size) {
                 if let ReadingEvent::Deleted { inspections, .. } = event? {
                     for inspection in inspections {
-                        let prefix = format!("{cluster}/readings/{}", inspection.0);
+                        let prefix = new_backup.readings_folder(inspection);
                         if !delete_failed {
                             let keys = store.objects_under(&prefix).await?.into_keys().collect();
                             delete_failed = !delete_in_order(store, keys).await;
@@ -68,10 +72,10 @@ pub(super) async fn after_backup(
     }
     // Interrupted backups leave unreferenced objects.
     for kind in ["personal", "state"] {
-        let own_prefix = format!("{cluster}/{kind}/{}/", new_backup.node);
+        let own_prefix = format!("{root}/{kind}/{}/", new_backup.node);
         store.remove_interrupted_uploads(&own_prefix, Duration::ZERO);
-        store.remove_interrupted_uploads(&format!("{cluster}/{kind}"), Duration::from_millis(GRACE_PERIOD_MS));
-        for (key, object) in inventory.objects_with_prefix(format!("{cluster}/{kind}/")) {
+        store.remove_interrupted_uploads(&format!("{root}/{kind}"), Duration::from_millis(GRACE_PERIOD_MS));
+        for (key, object) in inventory.objects_with_prefix(format!("{root}/{kind}/")) {
             if key.starts_with(&own_prefix) || !is_recent(object.last_modified.timestamp_millis().unsigned_abs()) {
                 garbage.insert(key.clone());
             }

@@ -64,7 +64,7 @@ impl ReadingsIndex {
             intact &= self.scrub(check, inventory, backup, reader).await?;
         }
         if !intact || self.log_size == 0 || self.pending.len() > PENDING_UNLISTED_MAX {
-            inventory.list_readings(&backup.cluster).await?;
+            inventory.list_readings(&backup.root()).await?;
         }
         if !intact {
             for (inspection, digest) in referenced_readings(reader, 0)? {

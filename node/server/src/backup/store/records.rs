@@ -94,7 +94,7 @@ impl Store {
     /// # Errors
     /// Fails if the store cannot be read.
     pub async fn personal_record_sources(&self) -> anyhow::Result<Vec<BackupRecord>> {
-        let mut backups = self.list().await?;
+        let mut backups = self.list_readable().await?;
         backups.reverse();
         let mut seen = BTreeSet::new();
         backups.retain_mut(|backup| {

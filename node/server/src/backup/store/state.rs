@@ -119,6 +119,7 @@ fn read_cached_snapshot(cache: &Path) -> Option<Vec<u8>> {
 impl Store {
     /// Downloads the snapshot of a backup.
     pub(super) async fn download_snapshot(&self, backup: &BackupRecord) -> anyhow::Result<Bytes> {
+        self.check_key(backup)?;
         let Some(chain) = &backup.state else {
             return self.get_required(&backup.state_key()).await;
         };

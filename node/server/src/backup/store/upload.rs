@@ -9,8 +9,9 @@ use anyhow::{Context as _, bail, ensure};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use portcullis_consensus::{Disk as _, HistoryReader, StdDisk, StoredReadings};
 use portcullis_domain::id::{Digest, InspectionNo};
+use portcullis_domain::version::Rule;
 
-use super::backup_record::FORMAT_DELTAS;
+use super::backup_record::{FORMAT_DELTAS, FORMAT_ENCRYPTED, root_of};
 use super::baseline::Baseline;
 use super::inventory::{Inventory, SUSPECT_FILE};
 use super::personal_index::PersonalIndex;
@@ -79,18 +80,31 @@ impl Store {
              To start a new store there, create the object {NEW_STORE_MARKER} in it",
             self.url
         );
-        let previous = catalog.backups.iter().rfind(|backup| backup.node == node.0);
-        let inventory = Inventory::load(self, &cluster.to_string(), &cache).await?;
-        inventory.progress().lost.extend(catalog.damaged);
         let is_running = refresh_state(data_dir, cluster, node, || nodes.write_state_changes(node)).await?;
         let (reader, snapshot) = read_newest_state(data_dir, is_running).await?;
+        // Until the upgrade is finished, the previous release must be able to read the store.
+        let key_id = self
+            .key_id()
+            .filter(|_| reader.ledger().is_rule_active(Rule::BackupsAreEncrypted));
+        ensure!(
+            self.key.is_some() || catalog.backups.iter().all(|backup| backup.key_id.is_none()),
+            "the backups in {} are encrypted, and {node} has no backup key; start it beside another member, or run \
+             `portcullis cluster backup-key --recovery-key FILE`",
+            self.url
+        );
+        let previous = catalog
+            .backups
+            .iter()
+            .rfind(|backup| backup.node == node.0 && backup.key_id == key_id);
+        let inventory = Inventory::load(self, &root_of(&cluster.to_string(), key_id.as_deref()), &cache).await?;
+        inventory.progress().lost.extend(catalog.damaged);
         let mut damage = Vec::new();
         if is_running {
             damage.extend(sync_from_peers(data_dir, node, nodes).await);
         }
         let (log_size, root) = reader.head();
         let mut backup = BackupRecord {
-            format: FORMAT_DELTAS,
+            format: key_id.as_ref().map_or(FORMAT_DELTAS, |_| FORMAT_ENCRYPTED),
             id: format!("{log_size:012}-{now_ms}-{}", node.0),
             cluster: cluster.to_string(),
             node: node.0,
@@ -108,6 +122,7 @@ impl Store {
             segments: Vec::new(),
             state: None,
             access_log_bytes: 0,
+            key_id,
         };
         let source = Source {
             data_dir,
@@ -135,6 +150,8 @@ impl Store {
             self.delete(NEW_STORE_MARKER).await;
         }
         baseline.save(&cache, &backup);
+        // A full disk must not fail the backup. The next one tries again.
+        let _ = crate::backup::status::note_stored(data_dir, now_ms);
         self.protection_mut().has_erasures |= reader.ledger().has_deleted_readings();
         let superseded = std::mem::take(&mut inventory.progress().superseded);
         prune::delete_in_order(self, superseded).await;
@@ -186,7 +203,7 @@ impl Store {
         inventory.put(&backup.key(), backup.to_json()?.into()).await?;
         let mut needed: BTreeSet<String> = backup.prunable_keys().collect();
         needed.extend((0..backup.bundles).map(|number| backup.bundle_key(number)));
-        let listed = inventory.list_after_upload(&backup.cluster).await?;
+        let listed = inventory.list_after_upload(&backup.root()).await?;
         if let Some(key) = needed.iter().find(|key| !listed.contains_key(*key)) {
             self.delete(&backup.key()).await;
             bail!("{key} was deleted from {} during the backup; run it again", self.url);

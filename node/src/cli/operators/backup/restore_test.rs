@@ -7,10 +7,12 @@ use portcullis_domain::id::Digest;
 use portcullis_server::backup::store::Store;
 use portcullis_server::backup::{self, MissingPersonalRecords};
 
+use super::key::KeyArgs;
 use super::{
     PERSONAL_GAP_REMEDY, backup_json, describe_personal_data, describe_readings, now_ms, read_error_to_failure,
     report_damage, restore_ownership, set_private_umask, store_url, to_failure,
 };
+use crate::cli::GlobalOptions;
 use crate::cli::common::this_node;
 use crate::failure::{Exit, Failure};
 use crate::output::{Output, print_stderr};
@@ -33,9 +35,15 @@ pub struct TestRestoreArgs {
     /// Set by a worker that fails over, to test the newest backup even if another member made it.
     #[arg(long, hide = true)]
     any_node: bool,
+    #[command(flatten)]
+    key: KeyArgs,
 }
 
-pub(crate) async fn test_restore(output: &mut Output, args: &TestRestoreArgs) -> Result<Exit, Failure> {
+pub(crate) async fn test_restore(
+    global: &GlobalOptions,
+    output: &mut Output,
+    args: &TestRestoreArgs,
+) -> Result<Exit, Failure> {
     if store_url(Path::new(&args.from)).is_none() {
         return Err(
             Failure::usage("--from", "expected the URL of a store, such as file:///srv/backups")
@@ -59,7 +67,7 @@ pub(crate) async fn test_restore(output: &mut Output, args: &TestRestoreArgs) ->
     };
     let _watchdog = super::Mount::for_destination(Path::new(&args.from)).map(|mount| mount.start_watchdog(record_hang));
     let mut lost_readings = Vec::new();
-    let result = run(output, args, data_dir.as_deref(), &mut lost_readings).await;
+    let result = run(global, output, args, data_dir.as_deref(), &mut lost_readings).await;
     if let Some(data_dir) = data_dir.filter(|data_dir| data_dir.join("meta/node").exists()) {
         let exit = result.as_ref().map_or_else(|failure| failure.exit, |exit| *exit);
         let mut recorded = backup::note_restore_test(&data_dir, now_ms(), exit == Exit::Ok);
@@ -80,6 +88,7 @@ pub(crate) async fn test_restore(output: &mut Output, args: &TestRestoreArgs) ->
 
 /// Runs the test restore. Appends the digests of readings missing from the store to `lost_readings`.
 async fn run(
+    global: &GlobalOptions,
     output: &mut Output,
     args: &TestRestoreArgs,
     data_dir: Option<&Path>,
@@ -87,6 +96,7 @@ async fn run(
 ) -> Result<Exit, Failure> {
     let started = Instant::now();
     let store = Store::open(&args.from).map_err(|error| to_failure(&error))?;
+    let store = store.with_key(args.key.load(global, data_dir)?);
     let record = match data_dir {
         Some(data_dir) => store.newest_backup(data_dir, !args.any_node).await,
         None => store.find(None).await,

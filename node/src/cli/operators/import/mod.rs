@@ -6,6 +6,7 @@ mod readings;
 
 use std::path::Path;
 
+use portcullis_identity::backup_key::BackupKey;
 use serde::Serialize;
 use serde_json::json;
 
@@ -26,8 +27,15 @@ struct ImportSummary {
     complete: bool,
 }
 
-pub(crate) async fn import(cluster: &Cluster, output: &mut Output, from: &Path) -> Result<Exit, Failure> {
-    let personal_source = personal::Source::open(from).await.map_err(|error| to_failure(&error));
+pub(crate) async fn import(
+    cluster: &Cluster,
+    output: &mut Output,
+    from: &Path,
+    key: Option<BackupKey>,
+) -> Result<Exit, Failure> {
+    let personal_source = personal::Source::open(from, key.clone())
+        .await
+        .map_err(|error| to_failure(&error));
     if matches!(personal_source, Ok(None)) && store_url(from).is_none() && !from.join("blobs").is_dir() {
         let message = format!(
             "--from: {} has neither a `blobs` directory nor a personal data store; specify a data directory or a backup",
@@ -35,7 +43,7 @@ pub(crate) async fn import(cluster: &Cluster, output: &mut Output, from: &Path) 
         );
         return Err(Failure::new(Exit::Error, message));
     }
-    let readings = readings::import(cluster, from).await?;
+    let readings = readings::import(cluster, from, key).await?;
     let personal_source =
         personal_source.inspect_err(|_| print_stderr(format!("Imported {} readings.", readings.imported)))?;
     let personal = personal::import(cluster, personal_source).await?;

@@ -8,6 +8,7 @@ use bytes::Bytes;
 use portcullis_client::{Activity, PacedChannel, identity};
 use portcullis_consensus::{DerivedReadings, StdDisk, StoredReadings};
 use portcullis_domain::id::{Digest, InspectionNo};
+use portcullis_identity::backup_key::BackupKey;
 use portcullis_proto::v1;
 use portcullis_proto::v1::reading_service_client::ReadingServiceClient;
 use portcullis_server::backup::store::{BackupRecord, Store};
@@ -27,22 +28,28 @@ enum Source {
     /// A directory without readings.
     Empty,
     Directory(StoredReadings),
-    /// A backup store, with one backup per cluster.
+    /// A backup store, with one backup per cluster and key.
     Store(Store, Vec<BackupRecord>),
 }
 
 impl Source {
-    async fn open(from: &Path) -> anyhow::Result<Self> {
+    async fn open(from: &Path, key: Option<BackupKey>) -> anyhow::Result<Self> {
         let Some(url) = store_url(from) else {
             if !from.join("blobs").is_dir() {
                 return Ok(Self::Empty);
             }
             return Ok(Self::Directory(StoredReadings::open(Arc::new(StdDisk), from)?));
         };
-        let store = Store::open(url)?;
-        let mut backups = store.list().await?;
+        let store = Store::open(url)?.with_key(key);
+        let mut backups = store.list_readable().await?;
+        let skipped = store.list().await?.len().saturating_sub(backups.len());
+        if skipped > 0 {
+            print_stderr(format!(
+                "{skipped} backups are skipped, because they need another --recovery-key."
+            ));
+        }
         anyhow::ensure!(!backups.is_empty(), "--from: {url} holds no backup");
-        backups.dedup_by(|a, b| a.cluster == b.cluster);
+        backups.dedup_by(|a, b| a.root() == b.root());
         Ok(Self::Store(store, backups))
     }
 
@@ -61,8 +68,8 @@ impl Source {
     }
 }
 
-pub(super) async fn import(cluster: &Cluster, from: &Path) -> Result<ImportSummary, Failure> {
-    let source = Source::open(from).await.map_err(|error| to_failure(&error))?;
+pub(super) async fn import(cluster: &Cluster, from: &Path, key: Option<BackupKey>) -> Result<ImportSummary, Failure> {
+    let source = Source::open(from, key).await.map_err(|error| to_failure(&error))?;
     // After a node removal or a restore, the nodes need time to detect which readings are lost.
     let replication = readings::wait_for_replication(cluster).await;
     let (mut imported, mut still_lost, mut after) = (0_u64, 0_u64, Bytes::new());

@@ -76,7 +76,7 @@ impl UndoneChanges {
     pub(super) async fn find_and_store(
         data_dir: &Path,
         former_cluster: ClusterId,
-        store: Option<&str>,
+        store: Option<&Store>,
         scratch: &Path,
     ) -> anyhow::Result<Self> {
         let restored = HistoryReader::open(Arc::new(StdDisk), data_dir).with_context(|| {
@@ -93,9 +93,9 @@ impl UndoneChanges {
             scan_steps: scan_recovery_steps(ledger),
             ..Self::default()
         };
-        if let Some(url) = store {
+        if let Some(store) = store {
             let compared = undone
-                .compare_with_newer_backup(&restored, former_cluster, url, scratch)
+                .compare_with_newer_backup(&restored, former_cluster, store, scratch)
                 .await;
             undone.comparison_error = compared.err().map(|error| format!("{error:#}"));
         }
@@ -114,10 +114,10 @@ impl UndoneChanges {
         &mut self,
         restored: &HistoryReader,
         former_cluster: ClusterId,
-        url: &str,
+        store: &Store,
         scratch: &Path,
     ) -> anyhow::Result<()> {
-        let (store, work_dir) = (Store::open(url)?, create_work_dir(scratch)?);
+        let work_dir = create_work_dir(scratch)?;
         let Some((id, newer)) = store
             .download_log_after(former_cluster, restored, work_dir.path())
             .await?
