@@ -147,6 +147,7 @@ pub const METHODS: &[(&str, Callers)] = &[
     ("AccessService/ListGrants", Callers::Roles(&[Administrator, Auditor])),
     // Reads the access log.
     ("AccessService/ListLooks", with_worker!(&[Administrator, Auditor])),
+    ("AccessService/ReplaceDrawKey", Callers::Roles(&[Administrator])),
     ("AccessService/RevokeRole", Callers::Roles(&[Administrator])),
     ("AlarmService/AcknowledgeAlarm", Callers::Roles(ALARM_RESPONDERS)),
     ("AlarmService/ListAlarms", with_worker!(READERS)),
@@ -793,6 +794,7 @@ pub(crate) fn callers_for_command(body: &ExternalBody) -> Callers {
             TargetingCommand::SetOfficeName(_) | TargetingCommand::SetManifests { .. } => {
                 "CaseworkService/SetOfficeName"
             }
+            TargetingCommand::ReplaceDrawKey { .. } => "AccessService/ReplaceDrawKey",
             TargetingCommand::SetSafetyInstruction(_) => "CaseworkService/SetSafetyInstruction",
         },
     };

@@ -1,9 +1,12 @@
 //! Manages the secret key that determines which containers are drawn for a random check. A new key changes the result
-//! of every pending draw, so the key is replaced only when it is certainly lost. Scan ids are keyed with it too.
+//! of every pending draw, so the key is replaced only when it is certainly lost, or on an administrator's order.
+//!
+//! Scan ids are keyed with it too. The record of an ordered replacement therefore continues with the former keys,
+//! newest first, by which a scan that is submitted again keeps its id.
 
 use std::time::Duration;
 
-use portcullis_domain::command::ClusterCommand;
+use portcullis_domain::command::{ClusterCommand, TargetingCommand};
 use portcullis_domain::selection::draw::{PublicKey, SecretKey};
 use portcullis_domain::targeting::DrawKey;
 use tokio::sync::watch;
@@ -12,12 +15,15 @@ use tonic::Status;
 
 use super::Selector;
 use crate::log_throttle::LogThrottle;
-use crate::personal::{Kind, Lookup, PersonalData};
+use crate::personal::{Kind, Lookup, PersonalData, read_error_to_write_error};
 use crate::tasks;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// A key counts as lost once it has been missing for this long while all nodes are up.
 const LOST_AFTER: Duration = Duration::from_secs(30);
+pub(crate) const DRAW_KEY_BYTES: usize = 32;
+/// Enough for an administrator who repeats a replacement a few times.
+const FORMER_KEYS_MAX: usize = 7;
 
 /// The key pair that this leader has loaded.
 pub(super) type LoadedKey = Option<(PublicKey, SecretKey)>;
@@ -74,7 +80,7 @@ pub(super) async fn maintain(selector: &Selector, loaded: watch::Sender<LoadedKe
 
 async fn load_secret(selector: &Selector, key: &DrawKey) -> KeyLookup {
     let secret = match selector.personal.get(key.secret).await {
-        Ok(Lookup::Found(bytes)) => bytes.try_into().ok().map(SecretKey),
+        Ok(Lookup::Found(bytes)) => bytes.first_chunk().copied().map(SecretKey),
         Ok(Lookup::Erased | Lookup::Missing) => None,
         Err(_) => return KeyLookup::Unknown,
     };
@@ -104,5 +110,23 @@ pub(crate) async fn prepare_draw_key(
         public: key.public(),
         secret: personal.put(Kind::DrawKey, key.0.to_vec()).await?,
         replaces,
+    })
+}
+
+/// Stores a successor of `current` on a quorum, and returns the command with which an administrator activates it.
+pub(crate) async fn prepare_draw_key_replacement(
+    personal: &PersonalData,
+    current: Option<&DrawKey>,
+) -> Result<TargetingCommand, Status> {
+    let mut former = Vec::new();
+    if let Some(current) = current {
+        let lookup = personal.get(current.secret).await.map_err(read_error_to_write_error)?;
+        former = lookup.found().unwrap_or_default();
+        former.truncate(FORMER_KEYS_MAX * DRAW_KEY_BYTES);
+    }
+    let key = SecretKey(rand::random());
+    Ok(TargetingCommand::ReplaceDrawKey {
+        public: key.public(),
+        secret: personal.put(Kind::DrawKey, [&key.0[..], &former[..]].concat()).await?,
     })
 }

@@ -27,7 +27,7 @@ use portcullis_domain::outcome::Outcome;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-pub(crate) use self::draw_key::prepare_draw_key;
+pub(crate) use self::draw_key::{DRAW_KEY_BYTES, prepare_draw_key, prepare_draw_key_replacement};
 pub(crate) use self::gate_answers::recent_lists;
 pub(crate) use self::hits::{HitRecord, MatchedEntry};
 pub(crate) use self::lists::{ListState, WatchListFiles, WatchListIndexes};

@@ -1,18 +1,22 @@
 //! The access service: grants, revokes and lists roles, and explains authorization decisions.
 
 use portcullis_domain::access::{Name, NameKind, Role};
+use portcullis_domain::command::ExternalBody;
 use portcullis_domain::ledger::{Ledger, Scope};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::access_service_server::AccessService;
 use portcullis_wire::access::{decode_grant_role, decode_name, decode_revoke_role, encode_grant_record, encode_role};
+use portcullis_wire::context::decode_context;
 use portcullis_wire::write::encode_applied;
 use portcullis_wire::{InvalidField, status};
 use tonic::{Request, Response, Status};
 
+use super::webhooks::no_quorum;
 use super::{GrpcServices, RpcContext};
 use crate::access::methods::{self, Callers};
 use crate::access::{Authentication, Caller, missing_role_message};
 use crate::login::Provider;
+use crate::selector::prepare_draw_key_replacement;
 
 #[portcullis_macros::grpc_service]
 impl AccessService for GrpcServices {
@@ -53,6 +57,27 @@ impl AccessService for GrpcServices {
         let applied = self.core.write(command, &rpc).await?;
         Ok(Response::new(pb::BindAccountResponse {
             applied: Some(portcullis_wire::write::encode_applied(&applied)),
+        }))
+    }
+
+    async fn replace_draw_key(
+        &self,
+        request: Request<pb::ReplaceDrawKeyRequest>,
+    ) -> Result<Response<pb::ReplaceDrawKeyResponse>, Status> {
+        let rpc = RpcContext::from_request(&self.core, &request);
+        let context = decode_context(request.into_inner().context).map_err(|invalid| status::invalid(&invalid))?;
+        let read = self.core.read_ledger(pb::Consistency::Quorum.into(), &rpc).await;
+        let view = read.map_err(no_quorum)?.view;
+        let command = Box::pin(prepare_draw_key_replacement(
+            &self.core.personal,
+            view.ledger.draw_key(),
+        ))
+        .await?;
+        let command = context.command(ExternalBody::Targeting(command));
+        let applied = self.core.write(command, &rpc).await?;
+        Ok(Response::new(pb::ReplaceDrawKeyResponse {
+            applied: Some(encode_applied(&applied)),
+            shares: view.ledger.shares().count() as u32,
         }))
     }
 

@@ -178,6 +178,7 @@ impl Ledger {
             T::AddNote { inspection, text, mark } => self.add_note(inspection, text, mark),
             T::RetractNote { inspection, note } => self.retract_note(by, inspection, note),
             T::Reassign { inspection, to } => self.reassign(by, inspection, to),
+            T::ReplaceDrawKey { public, secret } => self.replace_draw_key(public, secret),
             T::SetOfficeName(name) => self.set_office_name(name),
             T::SetManifests { received } => self.decide_manifest_setting(received),
             T::SetSafetyInstruction(text) => self.set_safety_instruction(text),

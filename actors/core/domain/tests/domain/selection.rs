@@ -396,6 +396,32 @@ fn lowering_sampling_rate_raises_alarm_that_author_cannot_acknowledge() {
     assert_eq!(port.external("ana", acknowledge()), Ok(Answer::Done));
 }
 
+#[test]
+fn replacing_the_draw_key_redraws_nothing_and_raises_an_alarm_for_another_person() {
+    let mut port = Port::at_version(Version::NEWEST, Some(SelectionPolicy::with_budget(0)));
+    port.announce(CONTAINER, "DE");
+    let draw_of = |port: &Port| port.case(CONTAINER).targeting.selection.as_ref().unwrap().draw.clone();
+    let draw = draw_of(&port);
+    let public = SecretKey([8; 32]).public();
+    let secret = Digest([0x56; 32]);
+    port.targeting("ada", TargetingCommand::ReplaceDrawKey { public, secret })
+        .unwrap();
+    assert_eq!(port.ledger.draw_key().map(|key| key.public), Some(public));
+
+    port.withdraw(CONTAINER).unwrap();
+    port.announce(CONTAINER, "DE");
+    assert!(draw.is_some());
+    assert_eq!(draw_of(&port), draw);
+
+    let acknowledge = || ExternalBody::AcknowledgeAlarm {
+        alarm: AlarmKey::Draw,
+        reason: "agreed".to_owned(),
+    };
+    assert_eq!(port.external("ada", acknowledge()), Err(RefusalReason::OwnRuling));
+    assert_eq!(port.external("ana", acknowledge()), Ok(Answer::Done));
+    port.assert_consistent();
+}
+
 /// Exercises every targeting command and event in one visit.
 #[test]
 fn examination_can_be_corrected_after_departure_and_encodings_are_stable() {

@@ -49,6 +49,7 @@ confirmer-involved = had a part in this account's invitation, reset or promotion
 confirmer-recently-accessible = was recently accessible through a login link or an unconfirmed password
 confirmer-unconfirmed = is not a confirmed officer
 draw-key-changed = another key is active
+draw-key-ordered = an administrator replaced the key of the random draw at entry { $entry }
 draw-key-replaced = the key of the random draw was lost and replaced at entry { $entry }
 draw-lowered = the policy of entry { $entry } lowers the scan budget, the random samples or the passive checks
 draw-proof-invalid = it is not a valid proof under the logged key

@@ -50,6 +50,7 @@ detail-confirmer-involved = war an der Einladung, Zurücksetzung oder Höherstuf
 detail-confirmer-recently-accessible = war kürzlich über einen Anmeldelink oder ein unbestätigtes Passwort zugänglich
 detail-confirmer-unconfirmed = ist keine bestätigte Person vom Zoll
 detail-draw-key-changed = ein anderer Schlüssel ist aktiv
+detail-draw-key-ordered = ein Administrator hat den Schlüssel der Zufallsauswahl mit Eintrag { $entry } ersetzt
 detail-draw-key-replaced = der Schlüssel der Zufallsauswahl ging verloren und wurde mit Eintrag { $entry } ersetzt
 detail-draw-lowered = die Richtlinie aus Eintrag { $entry } verringert das Scan-Budget, die Stichproben oder die passiven Prüfungen
 detail-draw-proof-invalid = der Nachweis ist mit dem protokollierten Schlüssel nicht gültig

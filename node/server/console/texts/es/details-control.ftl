@@ -50,6 +50,7 @@ detail-confirmer-involved = participó en la invitación, el restablecimiento o 
 detail-confirmer-recently-accessible = tiene una cuenta a la que hace poco se podía acceder con un enlace de inicio de sesión o una contraseña sin confirmar
 detail-confirmer-unconfirmed = no es un funcionario confirmado
 detail-draw-key-changed = hay otra clave activa
+detail-draw-key-ordered = un administrador sustituyó la clave del sorteo en el asiento { $entry }
 detail-draw-key-replaced = la clave del sorteo se perdió y se sustituyó en el asiento { $entry }
 detail-draw-lowered = la política del asiento { $entry } reduce el cupo de escaneos, las muestras aleatorias o las comprobaciones pasivas
 detail-draw-proof-invalid = no es una prueba válida con la clave registrada

@@ -51,6 +51,7 @@ detail-confirmer-involved = a pris part à l’invitation, à la réinitialisati
 detail-confirmer-recently-accessible = a un compte qui était récemment accessible par un lien de connexion ou un mot de passe non confirmé
 detail-confirmer-unconfirmed = n’est pas un agent confirmé
 detail-draw-key-changed = une autre clé est active
+detail-draw-key-ordered = un administrateur a remplacé la clé du tirage aléatoire à l’entrée { $entry }
 detail-draw-key-replaced = la clé du tirage aléatoire a été perdue, et remplacée à l’entrée { $entry }
 detail-draw-lowered = la politique de l’entrée { $entry } réduit le quota de scans, les échantillons aléatoires ou les contrôles passifs
 detail-draw-proof-invalid = ce n’est pas une preuve valide pour la clé inscrite au journal

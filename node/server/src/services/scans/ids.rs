@@ -1,6 +1,7 @@
 //! Derives the salts that make a scan's id and revision keyed hashes. See `docs/adr/scans.md`.
 //!
-//! The key is the secret of the random draw, which outlives restores and is replaced only when it is lost.
+//! The key is the secret of the random draw, which outlives restores. A scan that was logged before the key was
+//! replaced keeps the id that the former key gave it.
 
 use aws_lc_rs::hmac;
 use portcullis_domain::detail;
@@ -17,7 +18,7 @@ use super::Scans;
 use super::intake::QUORUM;
 use crate::closed::{load_events, logged_scans};
 use crate::personal::{Lookup, read_error_to_write_error};
-use crate::selector::prepare_draw_key;
+use crate::selector::{DRAW_KEY_BYTES, prepare_draw_key};
 use crate::services::{READ_RETRY_DELAY, RpcContext, refusal_status};
 
 const ID_CONTEXT: &[u8] = b"portcullis.scan-id.v1\0";
@@ -48,34 +49,54 @@ impl Scans {
         if legacy == LegacyMatch::SameRevision {
             return Ok(ScanSalts::default());
         }
-        let key = self.load_key(rpc, ledger).await?;
-        Ok(ScanSalts {
-            id: (legacy == LegacyMatch::None).then(|| derive_salt(&key, ID_CONTEXT, &submission.id.0)),
-            revision: Some(derive_salt(&key, REVISION_CONTEXT, &submission.signed_bytes())),
-        })
-    }
-
-    /// Searches the history of the record's containers. Ignores read errors, which must not delay a record that may
-    /// stop a container.
-    async fn legacy_match_in_log(&self, submission: &Submission) -> LegacyMatch {
-        let visits = self.visits_of_record(submission.id, &submission.containers).await;
-        let mut found = LegacyMatch::None;
-        for no in visits.unwrap_or_default() {
-            let events = load_events(&self.core.consensus, no).await.unwrap_or_default();
-            match logged_scans(&events)
-                .iter()
-                .rfind(|(_, scan, _)| scan.id == submission.id)
+        let salts_under = |key: &[u8]| ScanSalts {
+            id: (legacy == LegacyMatch::None).then(|| derive_salt(key, ID_CONTEXT, &submission.id.0)),
+            revision: Some(derive_salt(key, REVISION_CONTEXT, &submission.signed_bytes())),
+        };
+        let keys = self.load_keys(rpc, ledger).await?;
+        let (current, former) = keys.split_at(DRAW_KEY_BYTES.min(keys.len()));
+        for key in former.chunks(DRAW_KEY_BYTES) {
+            let salts = salts_under(key);
+            let id = salts.logged_id(submission.id);
+            if is_known(ledger, id)
+                || (ledger.may_have_evicted_scan(captured_at)
+                    && !self
+                        .logged_revisions(id, &container_numbers(submission, salts))
+                        .await
+                        .is_empty())
             {
-                Some((_, scan, _)) if scan.revision == submission.revision() => return LegacyMatch::SameRevision,
-                Some(_) => found = LegacyMatch::OtherRevision,
-                None => {}
+                return Ok(salts);
             }
         }
-        found
+        Ok(salts_under(current))
     }
 
-    /// Reads the key from this node's store or a peer's, and creates it on first use.
-    async fn load_key(&self, rpc: &RpcContext, ledger: &Ledger) -> Result<Vec<u8>, Status> {
+    async fn legacy_match_in_log(&self, submission: &Submission) -> LegacyMatch {
+        let revisions = self.logged_revisions(submission.id, &submission.containers).await;
+        if revisions.contains(&submission.revision()) {
+            LegacyMatch::SameRevision
+        } else if revisions.is_empty() {
+            LegacyMatch::None
+        } else {
+            LegacyMatch::OtherRevision
+        }
+    }
+
+    /// Returns the scan's latest revision in each visit of its containers. Ignores read errors, which must not delay a
+    /// record that may stop a container.
+    async fn logged_revisions(&self, id: Digest, containers: &[EquipmentId]) -> Vec<Digest> {
+        let mut revisions = Vec::new();
+        for no in self.visits_of_record(id, containers).await.unwrap_or_default() {
+            let events = load_events(&self.core.consensus, no).await.unwrap_or_default();
+            let scans = logged_scans(&events);
+            let latest = scans.iter().rfind(|(_, scan, _)| scan.id == id);
+            revisions.extend(latest.map(|(_, scan, _)| scan.revision));
+        }
+        revisions
+    }
+
+    /// Reads the key, followed by the former keys, from this node's store or a peer's. Creates it on first use.
+    async fn load_keys(&self, rpc: &RpcContext, ledger: &Ledger) -> Result<Vec<u8>, Status> {
         let core = &self.core;
         let mut record = ledger.draw_key().map(|key| key.secret);
         if record.is_none() {

@@ -58,6 +58,11 @@ impl Ledger {
         ) = (&leaf.actor, event)
         {
             Some(self.reanalyse_scan(*inspection, scan.id, analysis.clone()))
+        } else if let (Actor::External { source, principal, .. }, &Event::DrawKeySet { public, secret }) =
+            (&leaf.actor, event)
+        {
+            let body = ExternalBody::Targeting(TargetingCommand::ReplaceDrawKey { public, secret });
+            Some(self.decide_external(source, principal, body))
         } else if let Some(command) = self.cluster_command(event) {
             (leaf.actor == Actor::Cluster).then(|| self.decide_cluster(&command))
         } else if let Some(body) = external_command(event) {

@@ -113,7 +113,12 @@ impl Ledger {
                 self.evolve_scan_waiver(entry, by, change, reason)
             }
             (Event::ScanWaived { .. } | Event::ScanWaiverRevoked { .. }, _) => {}
-            (&Event::DrawKeySet { public, secret }, _) => {
+            (&Event::DrawKeySet { public, secret }, Some(by)) => {
+                targeting.draw_key = Some(DrawKey { public, secret, entry });
+                self.raise_or_renew_alarm(AlarmKey::Draw, entry, at, detail!("draw-key-ordered", entry));
+                self.bar_from_acknowledging(AlarmKey::Draw, &[&by]);
+            }
+            (&Event::DrawKeySet { public, secret }, None) => {
                 let replaced = targeting.draw_key.replace(DrawKey { public, secret, entry });
                 if replaced.is_some() {
                     let detail = detail!("draw-key-replaced", entry);

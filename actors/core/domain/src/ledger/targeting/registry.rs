@@ -82,6 +82,14 @@ impl Ledger {
         Decision::event(Event::ListRemoved { name, reason })
     }
 
+    /// Replaces the random sampling key on an administrator's order.
+    pub(super) fn replace_draw_key(&self, public: PublicKey, secret: Digest) -> Result<Decision, Refusal> {
+        match self.draw_key() {
+            Some(current) => self.set_draw_key(public, secret, Some(current.public)),
+            None => Decision::no_change(Answer::Done),
+        }
+    }
+
     /// Sets the random sampling key. `secret` identifies the stored secret key, and `replaces` is the key that the
     /// proposer expects to be active.
     pub(in crate::ledger) fn set_draw_key(

@@ -97,6 +97,10 @@ impl CommandBody {
                 ..
             }) => Version::V7,
             Self::External(ExternalCommand {
+                body: E::Targeting(TargetingCommand::ReplaceDrawKey { .. }),
+                ..
+            }) => Version::V8,
+            Self::External(ExternalCommand {
                 body: E::Targeting(super::TargetingCommand::SetOfficeName(_)),
                 ..
             }) => Version::V7,

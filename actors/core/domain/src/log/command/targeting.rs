@@ -163,6 +163,13 @@ pub enum TargetingCommand {
         /// The stated reason.
         reason: String,
     },
+    /// Replaces the key of the random draw, if there is one. Existing draws stay. Needs cluster version 8.
+    ReplaceDrawKey {
+        /// The new public key.
+        public: crate::screening::selection::draw::PublicKey,
+        /// The commitment to the record that has the new secret key.
+        secret: Digest,
+    },
     /// Orders scans of containers, announced or not. Needs cluster version 7.
     OrderScans {
         /// The containers.
@@ -192,6 +199,7 @@ canonical!(enum TargetingCommand {
     31 => SetOfficeName(name),
     35 => SetManifests { received },
     36 => ChangeDeviceDuty { device, change, reason },
+    44 => ReplaceDrawKey { public, secret },
     30 => OrderScans { containers, confirmed },
     21 => ChangeScanWaiver { change, reason },
     48 => Sharing(change),
@@ -217,6 +225,7 @@ impl TargetingCommand {
             Self::Erase { records, .. } => records.clear(),
             Self::AddNote { text, .. } => *text = text.map(|_| blank),
             Self::Sharing(change) => change.blank_keys(),
+            Self::ReplaceDrawKey { public, secret } => (*public, *secret) = (blank.0, blank),
             Self::RetireRule { .. }
             | Self::RetractNote { .. }
             | Self::Reassign { .. }
