@@ -176,10 +176,12 @@ pub enum BackupAlarm {
     Erasure(NodeId),
     /// This node's backups are not encrypted, or nobody has confirmed the recovery key that they need.
     Key(NodeId),
+    /// The cluster's only machine keeps its backups on the same device as its data.
+    Device(NodeId),
 }
 
 canonical!(enum BackupAlarm {
-    1 => Failed, 2 => Overdue, 3 => TestFailed, 9 => Node(node), 10 => Erasure(node), 11 => Key(node)
+    1 => Failed, 2 => Overdue, 3 => TestFailed, 9 => Node(node), 10 => Erasure(node), 11 => Key(node), 12 => Device(node)
 });
 
 /// The kinds of alarm raised after a restore.
@@ -312,7 +314,7 @@ impl AlarmKey {
             Self::Webhook(_) => Version::V3,
             Self::Mail | Self::Certificate(_) | Self::Split(_) => Version::V7,
             Self::Witness(_) => Version::V3,
-            Self::Backup(BackupAlarm::Key(_)) => Version::V8,
+            Self::Backup(BackupAlarm::Key(_) | BackupAlarm::Device(_)) => Version::V8,
             Self::Backup(_) => Version::V6,
             Self::Fairness => Version::V3,
             Self::Late(_) | Self::Manifest(_) | Self::Storage(_) => Version::V4,
@@ -346,6 +348,7 @@ impl fmt::Display for AlarmKey {
             Self::Backup(BackupAlarm::Node(node)) => write!(f, "node:{}", node.0),
             Self::Backup(BackupAlarm::Erasure(node)) => write!(f, "erasure:{}", node.0),
             Self::Backup(BackupAlarm::Key(node)) => write!(f, "key:{}", node.0),
+            Self::Backup(BackupAlarm::Device(node)) => write!(f, "device:{}", node.0),
             Self::Drift(chart) => write!(f, "{chart}"),
             Self::Node(node) | Self::Clock(node) | Self::Disk(node) | Self::Archive(node) | Self::Algorithm(node) => {
                 write!(f, "{}", node.0)
@@ -420,6 +423,7 @@ impl FromStr for AlarmKey {
                 Some(("node", node)) => node.parse().map(BackupAlarm::Node).map(Self::Backup),
                 Some(("erasure", node)) => node.parse().map(BackupAlarm::Erasure).map(Self::Backup),
                 Some(("key", node)) => node.parse().map(BackupAlarm::Key).map(Self::Backup),
+                Some(("device", node)) => node.parse().map(BackupAlarm::Device).map(Self::Backup),
                 _ => Err(invalid()),
             },
             Some(("lost", readings)) => readings.parse().map(Self::Lost).map_err(|_| invalid()),
@@ -752,6 +756,7 @@ mod tests {
             "revocation:2",
             "certificate:2",
             "split:2",
+            "backup:device:2",
             "store:2:personal",
             "selection:stalled",
         ] {

@@ -19,7 +19,7 @@ const LEASE_MS: u64 = 3 * 60_000;
 const BACKUP_OVERDUE_HOURS: u64 = 30;
 const HISTORY_PER_KIND: usize = 10;
 
-/// The kind of a job. At most one job of each kind is queued or running.
+/// The kind of a job. At most one job of each kind is queued, and one is running.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum JobKind {
     /// A backup with raw readings.
@@ -294,7 +294,7 @@ impl Jobs {
     pub(crate) fn apply(&mut self, change: JobChange, by: Principal, entry: EntryNo, at: Timestamp) {
         match change {
             JobChange::Request(spec) => {
-                self.retire_earlier_jobs(spec.kind());
+                self.retire_earlier_jobs(spec.kind(), at);
                 let job = Job {
                     id: entry,
                     spec,
@@ -317,6 +317,14 @@ impl Jobs {
         }
     }
 
+    /// Queues a backup of the log up to `entry`, if backups are scheduled. A running backup may lack that entry.
+    pub(crate) fn queue_backup(&mut self, by: Principal, entry: EntryNo, at: Timestamp) {
+        let is_queued = self.of_kind(JobKind::Backup).any(|job| job.state == JobState::Queued);
+        if self.expects_nightly_backup() && !is_queued {
+            self.apply(JobChange::Request(JobSpec::Backup), by, entry, at);
+        }
+    }
+
     /// Cancels all open jobs after a restore, including the job that made the restored backup.
     pub(crate) fn on_restore(&mut self, at: Timestamp) {
         let open = Vec::from_iter(self.newest_first().filter(|job| job.state.is_open()).map(|job| job.id));
@@ -328,14 +336,14 @@ impl Jobs {
         self.nightly_since = self.nightly_since.and(Some(at));
     }
 
-    /// Makes way for a new job of this kind, and prunes the history. An earlier job that is still recorded as running
-    /// has an expired lease. It is marked as `Lost`, so that its worker can no longer update it.
-    fn retire_earlier_jobs(&mut self, kind: JobKind) {
+    /// Makes way for a new job of this kind, and prunes the history. A running job whose lease has expired is
+    /// marked as `Lost`, so that its worker can no longer update it.
+    fn retire_earlier_jobs(&mut self, kind: JobKind, now: Timestamp) {
         let last_successful = self.last_successful(kind).map(|job| job.id);
         let earlier = Vec::from_iter(self.of_kind(kind).map(|job| (job.id, job.state)));
         for (newer_job_count, (id, state)) in earlier.into_iter().enumerate() {
             if state == JobState::Running {
-                self.edit(id, |job| job.state = JobState::Lost);
+                self.edit(id, |job| job.state = job.state_at(now));
             } else if newer_job_count + 1 >= HISTORY_PER_KIND && Some(id) != last_successful {
                 self.recent.remove(&id);
             }

@@ -72,6 +72,7 @@ impl Ledger {
                 "cluster",
                 detail!("restore-repeated"),
             )),
+            ClusterCommand::FreezeReplaced { replaced_at } => self.decide_freeze_for_successor(*replaced_at),
             ClusterCommand::RaiseAlarm { alarm, detail, facts } => {
                 self.raise_alarm(alarm, Detail::from_fields(detail, facts.as_ref()))
             }

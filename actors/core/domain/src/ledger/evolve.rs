@@ -50,6 +50,9 @@ impl Ledger {
         if self.is_rule_active(Rule::WaiversCoverOneDevice) {
             self.track_waiver_interruptions(&event);
         }
+        if self.is_rule_active(Rule::RevocationsAreBackedUp) {
+            self.back_up_revocation(position, &actor, &event);
+        }
         let may_add_recovery_checks = matches!(
             event,
             Event::RecoveryStarted { .. }

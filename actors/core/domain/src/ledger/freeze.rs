@@ -1,5 +1,6 @@
 //! The freeze on releases after a restore from backup. Holds placed after the backup may be lost, so no container may
-//! leave until two officers confirm the recovery.
+//! leave until two officers confirm the recovery. A former cluster that still runs lacks its successor's holds, so it
+//! freezes too once they meet.
 //!
 //! Decisions continue during the freeze, so no decision has to be repeated afterwards. The freeze is just one more
 //! condition that blocks a release. Clients see a cleared container as under review, because clients of version 0.4.0
@@ -27,6 +28,19 @@ use crate::log::transitions::LogPosition;
 use crate::screening::gate::Blocker;
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::visit::StopTarget;
+
+const SUCCESSOR_ENTRY: &str =
+    "a restored cluster has replaced this one; stop one of the two, and to keep this one, place the other's holds here";
+
+/// The parts of a freeze that depend on its cause.
+struct FreezeStart {
+    since: EntryNo,
+    complete_until: Timestamp,
+    generation: u64,
+    /// Changes that the officers have to repeat.
+    changes: Vec<Lost>,
+    alarm: Detail,
+}
 
 impl Ledger {
     /// Returns whether releases are frozen. The freeze lasts from loading a restored state until two officers confirm
@@ -131,12 +145,15 @@ impl Ledger {
     /// Returns the epoch for a new placement. It exceeds all epochs of former clusters, even though their command
     /// numbers were higher, so that barriers accept orders only from this cluster.
     pub(super) fn next_epoch(&self) -> Epoch {
-        let generation = self.recovery().map_or(0, |recovery| recovery.generation);
         Epoch(
-            generation
+            self.generation()
                 .saturating_mul(EPOCHS_PER_GENERATION)
                 .saturating_add(self.command_no.0),
         )
+    }
+
+    fn generation(&self) -> u64 {
+        self.recovery().map_or(0, |recovery| recovery.generation)
     }
 
     /// Returns the clusters that this cluster was restored from, oldest first, each with its number of retained entries
@@ -181,9 +198,47 @@ impl Ledger {
         outcome
     }
 
-    /// Starts the freeze and lists what may have been lost. `since` is the first log entry after the backup, and
-    /// `restored_until` is the time of the backup's last entry.
-    pub(super) fn freeze(
+    /// Returns whether releases are frozen because this cluster has met its successor.
+    pub fn is_frozen_for_successor(&self) -> bool {
+        let restored_at_entry = self.webhooks.restores.back().map(|restore| restore.entry);
+        self.recovery()
+            .is_some_and(|recovery| recovery.ended.is_none() && Some(recovery.since) != restored_at_entry)
+    }
+
+    pub(super) fn decide_freeze_for_successor(&self, replaced_at: Timestamp) -> Result<Decision, Refusal> {
+        match self.cluster.filter(|_| !self.is_frozen_for_successor()) {
+            Some(former) => Decision::event(Event::RecoveryStarted {
+                former,
+                size: 0,
+                until: replaced_at.min(self.now),
+            }),
+            None => Decision::no_change(Answer::Done),
+        }
+    }
+
+    /// Refuses to end the freeze while a running node still meets the other cluster.
+    pub(super) fn check_successor_stopped(&self) -> Result<(), Refusal> {
+        let mut nodes = self.nodes().filter(|_| self.is_frozen_for_successor());
+        match nodes.find(|(node, record)| record.up && self.alarms.is_raised(&AlarmKey::Split(*node))) {
+            Some((node, _)) => refuse(RefusalReason::WrongStage, "", detail!("recovery-successor-runs", node)),
+            None => Ok(()),
+        }
+    }
+
+    pub(super) fn freeze_for_successor(&mut self, position: LogPosition, replaced_at: Timestamp) {
+        let start = FreezeStart {
+            since: position.entry,
+            complete_until: replaced_at,
+            // Barriers must go on preferring the successor's orders.
+            generation: self.generation(),
+            changes: vec![Lost::Change(SUCCESSOR_ENTRY.to_owned())],
+            alarm: detail!("recovery-replaced"),
+        };
+        self.freeze(position, start);
+    }
+
+    /// `since` is the first log entry after the backup, and `restored_until` is the time of the backup's last entry.
+    pub(super) fn freeze_after_restore(
         &mut self,
         position: LogPosition,
         former: ClusterId,
@@ -198,6 +253,19 @@ impl Ledger {
                 former,
             });
         }
+        let start = FreezeStart {
+            since,
+            complete_until: restored_until,
+            // The minute of the restore, which forms the leading digits of this cluster's epochs.
+            generation: (position.at.0 / 60_000).max(self.generation() + 1),
+            changes: self.users_to_review(),
+            alarm: detail!("recovery-frozen"),
+        };
+        self.freeze(position, start);
+    }
+
+    /// Starts the freeze and lists what may have been lost.
+    fn freeze(&mut self, position: LogPosition, start: FreezeStart) {
         let real_cases = self.cases.iter_from(InspectionNo(0)).filter(|case| !case.is_exercise());
         let terminals = BTreeSet::from_iter(
             real_cases
@@ -206,7 +274,7 @@ impl Ledger {
         );
         let mut detected_losses = Vec::from_iter(terminals.into_iter().cloned().map(Lost::Gateway));
         detected_losses.extend(self.webhooks.by_name.keys().cloned().map(Lost::Webhook));
-        detected_losses.extend(self.users_to_review());
+        detected_losses.extend(start.changes);
         let cases_with_permit = self
             .cases
             .iter_from(InspectionNo(0))
@@ -229,22 +297,20 @@ impl Ledger {
         detected_losses.retain(|lost| entries.iter().all(|entry| entry.lost != *lost));
         entries.extend(detected_losses.into_iter().map(|lost| Entry { lost, by: None }));
         self.recovery = Some(Arc::new(Recovery {
-            since,
+            since: start.since,
             at: position.at,
-            restored_until,
+            restored_until: start.complete_until,
             ended: None,
             reporters: Vector::new(),
             entries,
             checks,
             reported: Vector::new(),
             confirmations: Vector::new(),
-            // The minute of the restore, which forms the leading digits of this cluster's epochs.
-            generation: (position.at.0 / 60_000).max(previous_recovery.map_or(0, |recovery| recovery.generation) + 1),
+            generation: start.generation,
         }));
-        let detail = detail!("recovery-frozen");
         let alarm = AlarmKey::Recovery(RecoveryAlarm::Frozen);
         self.alarms.remove(&alarm);
-        self.raise_or_renew_alarm(alarm, position.entry, position.at, detail.to_owned());
+        self.raise_or_renew_alarm(alarm, position.entry, position.at, start.alarm);
         self.queue_freeze_events();
     }
 

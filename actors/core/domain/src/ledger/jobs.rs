@@ -2,6 +2,7 @@
 
 use super::validation::refuse;
 use super::{Decision, Ledger};
+use crate::auth::user::UserChange;
 use crate::base::id::{EntryNo, Principal};
 use crate::cluster::job::{HOLD_RATES_PPM, Job, JobChange, JobKind, JobSpec, JobState, JobUpdate, Jobs};
 use crate::freight::manifest::TEXT_MAX;
@@ -48,6 +49,25 @@ impl Ledger {
     pub(super) fn evolve_job(&mut self, position: LogPosition, actor: Actor, change: JobChange) {
         if let Actor::External { principal, .. } = actor {
             self.jobs.apply(change, principal, position.entry, position.at);
+        }
+    }
+
+    /// Queues a backup after an event that may take access away, so that a restore does not give it back. Revoked
+    /// certificates are part of the installation.
+    pub(super) fn back_up_revocation(&mut self, position: LogPosition, actor: &Actor, event: &Event) {
+        let may_revoke = matches!(
+            event,
+            Event::RoleRevoked { .. }
+                | Event::AccountBound { account: None, .. }
+                | Event::UserChanged {
+                    change: UserChange::Removed { .. } | UserChange::Invited { reset: true, .. },
+                    ..
+                }
+                | Event::NodeRemoved { .. }
+                | Event::InstallationStored { .. }
+        );
+        if may_revoke && let Actor::External { principal, .. } = actor {
+            self.jobs.queue_backup(principal.clone(), position.entry, position.at);
         }
     }
 
@@ -227,6 +247,39 @@ mod tests {
         assert_eq!(alarms(ledger, 31 * HOUR_S), ["backup:failed", "backup:overdue"]);
         send(ledger, 32 * HOUR_S, "worker", JobChange::Schedule(false)).unwrap();
         assert_eq!(alarms(ledger, 99 * HOUR_S), ["backup:failed"]);
+    }
+
+    #[test]
+    fn a_removed_account_queues_one_backup_behind_the_running_one() {
+        let ledger = &mut bootstrapped_ledger();
+        let remove_account = |ledger: &mut Ledger, entry| {
+            let position = LogPosition {
+                entry: EntryNo(entry),
+                number: ledger.command_no,
+                at: ledger.now,
+            };
+            let actor = Actor::External {
+                source: SourceId::new("test").unwrap(),
+                request: RequestId::new("removal").unwrap(),
+                principal: Principal::new("ana").unwrap(),
+            };
+            let event = Event::UserChanged {
+                name: "person/ida".parse().unwrap(),
+                change: UserChange::Removed {
+                    reason: "left".to_owned(),
+                },
+            };
+            ledger.back_up_revocation(position, &actor, &event);
+            Vec::from_iter(ledger.jobs().newest_first().map(|job| job.state))
+        };
+        assert_eq!(remove_account(ledger, 100), [], "no worker has a schedule");
+        send(ledger, 1, "worker", JobChange::Schedule(true)).unwrap();
+        let running = start(ledger, 2, JobSpec::Backup);
+        for entry in [101, 102] {
+            assert_eq!(remove_account(ledger, entry), [JobState::Queued, JobState::Running]);
+        }
+        report(ledger, 4, running, JobUpdate::Success(None)).unwrap();
+        report(ledger, 5, EntryNo(101), JobUpdate::Claim).unwrap();
     }
 
     #[test]

@@ -138,6 +138,7 @@ impl Ledger {
 
     fn confirm_recovery(&self, by: &Principal, reason: String, to_accept: &BTreeSet<u16>) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
+        self.check_successor_stopped()?;
         let (accepted, open): (Vec<u16>, Vec<u16>) = self
             .open_recovery_entries()
             .partition(|number| to_accept.contains(number));
@@ -239,7 +240,10 @@ impl Ledger {
             Actor::Placed { .. } | Actor::Cluster => None,
         };
         match (event, self.recovery.as_mut().map(Arc::make_mut).zip(by)) {
-            (Event::RecoveryStarted { former, size, until }, _) => self.freeze(position, former, EntryNo(size), until),
+            (Event::RecoveryStarted { size: 0, until, .. }, _) => self.freeze_for_successor(position, until),
+            (Event::RecoveryStarted { former, size, until }, _) => {
+                self.freeze_after_restore(position, former, EntryNo(size), until)
+            }
             (Event::ScannerCaughtUp { scanner }, _) => {
                 if let Some(checks) = self.recovery_checks_mut() {
                     checks.caught_up.insert(scanner, position.at);

@@ -146,6 +146,9 @@ impl Ledger {
                     false => Err("the restore does not match the preceding log".to_owned()),
                 }
             }
+            Event::RecoveryStarted { size: 0, .. } if self.is_rule_active(Rule::ReplacedClustersFreeze) => {
+                self.rederive_case_event(leaf)
+            }
             // This event must directly follow the restore, or the version activation after the restore.
             Event::RecoveryStarted { size, .. }
                 if leaf.actor != Actor::Cluster || !(1..=2).contains(&self.log.size().saturating_sub(*size)) =>

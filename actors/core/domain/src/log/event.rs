@@ -1534,13 +1534,13 @@ events! {
     }
 
     Recovery {
-        /// A cluster that was restored from a backup froze all container releases.
+        /// A cluster froze all container releases, because it was restored from a backup or has met its successor.
         163 => RecoveryStarted as "recovery_started" about [] {
             /// The cluster that was backed up.
             former: ClusterId,
-            /// The number of restored entries.
+            /// The number of restored entries, or 0 if this cluster is `former` and has met its successor.
             size: u64,
-            /// The time of the last restored entry.
+            /// The time after which changes may be missing.
             until: Timestamp,
         },
         /// A report listed state of the former cluster, such as holds, that the restore may have lost.

@@ -48,7 +48,9 @@ pub fn alarm_changes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> V
     let resolved = ledger.alarms().iter().filter(|(key, _)| {
         use AlarmKey::{Backup, ImageReview, Manifest, Scan, Scanner, Storage, Transit, Undelivered};
         // A node that is still a member clears its own backup alarms.
-        if let Backup(BackupAlarm::Node(node) | BackupAlarm::Erasure(node) | BackupAlarm::Key(node)) = key
+        if let Backup(
+            BackupAlarm::Node(node) | BackupAlarm::Erasure(node) | BackupAlarm::Key(node) | BackupAlarm::Device(node),
+        ) = key
             && ledger.roster().any(|(id, enrolment)| id == *node && !enrolment.removed)
         {
             return false;

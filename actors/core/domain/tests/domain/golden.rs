@@ -1097,7 +1097,9 @@ fn cluster_command(index: usize) -> Option<(&'static str, ClusterCommand)> {
         ClusterCommand::Allocation(_) => unreachable!("pinned in scans/image_review.rs"),
         ClusterCommand::ReanalyseScan { .. } | ClusterCommand::LapseVisit { .. } => unreachable!("pinned in scans.rs"),
         ClusterCommand::ScannerHeartbeat { .. } => unreachable!("pinned in scans/lanes.rs"),
-        ClusterCommand::RestoreFrozen { .. } => unreachable!("pinned in visits/recovery.rs"),
+        ClusterCommand::RestoreFrozen { .. } | ClusterCommand::FreezeReplaced { .. } => {
+            unreachable!("pinned in visits/recovery.rs")
+        }
         ClusterCommand::NoteBill { .. } => unreachable!("pinned in visits/bulk_operations.rs"),
         ClusterCommand::CompareShadow { .. }
         | ClusterCommand::RecordFairness { .. }

@@ -266,6 +266,7 @@ recovery-images-unread = the containers of entries { $entries } would leave alth
 recovery-late-report = { $principal } reported losses after the confirmation: entries { $entries } of `recovery show`. Their containers are on hold now; check that they have not left
 recovery-more-entries = { $listed } and { $omitted } more
 recovery-none = this cluster was never frozen by a restore; to stop a container, use `hold place`
+recovery-successor-runs = { $node } still meets the cluster that replaced this one; have the administrator stop one of the two
 recovery-own-confirmation = { $origin } has confirmed the recovery already; another officer has to confirm it too
 reference-other-container = { $inspection } is not a visit of { $container }
 reference-results-range = send 1 to { $max } results at a time

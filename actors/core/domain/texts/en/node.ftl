@@ -50,6 +50,7 @@ security-bulk-reads = cases or raw readings read
 security-threshold-reached = { $subject }: { $count } { $events } within { $window_min } minutes
 backup-keeps-erased-data = the backup of { $node } may keep erased data: { $cause }
 backup-key-unconfirmed = nobody has confirmed the recovery key, without which the backups of { $node } cannot be restored
+backup-on-data-device = the backups of { $node } are on the same device as its data, and no other machine has a copy
 backup-not-encrypted = the backups of { $node } are not encrypted, because the cluster has no recovery key
 backup-of-node-failed = the backup of { $node } failed: { $cause }
 model-server-unusable = { $node } cannot use the external algorithm { $model }:

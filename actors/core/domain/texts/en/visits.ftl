@@ -142,6 +142,7 @@ record-part-out-of-order = another part of this record has to be interpreted fir
 record-parts-inconsistent = its container numbers or related records do not fit it
 recovery-exit-unsettled = { $container } ({ $inspection }) left and is not settled by the recovery; review its case
 recovery-frozen = the cluster was restored, and releases nothing until two officers confirm; see `recovery show`
+recovery-replaced = a restored cluster has replaced this one, which releases nothing until two officers confirm; see `recovery show`
 release-own-upload = { $principal } uploaded a scan of { $inspection }, or counts as the same person as its uploader; another officer has to release it
 release-record-pending = has a new scanner record that is not interpreted yet; wait for its result, then decide
 release-refused = { $container } ({ $inspection }) { $problem }

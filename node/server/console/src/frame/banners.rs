@@ -195,6 +195,7 @@ pub(crate) fn remedy(alarm: &pb::Alarm) -> String {
         "archive" => say!("remedy-archive"),
         "backup" if alarm.name.starts_with("backup:erasure:") => say!("remedy-backup-erasure"),
         "backup" if alarm.name.starts_with("backup:key:") => say!("remedy-backup-key"),
+        "backup" if alarm.name.starts_with("backup:device:") => say!("remedy-backup-device"),
         "backup" if alarm.name.starts_with("backup:node:") => say!("remedy-backup-node"),
         "backup" => say!("remedy-backup"),
         "security" => say!("remedy-security"),

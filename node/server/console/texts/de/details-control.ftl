@@ -255,6 +255,7 @@ detail-radiation-detected-nearby = das Strahlungsportal hat { $source } erkannt,
 detail-readings-replayed = die Messwerte von { $device } aus Start { $boot } ab Nummer { $first } wurden schon verwendet
 detail-reason-length = eine Begründung von 1 bis { $max_bytes } Bytes ist nötig
 detail-recovery-confirmed = zwei Personen haben die Wiederherstellung bereits bestätigt; siehe `recovery show`
+detail-recovery-successor-runs = { $node } hat noch Kontakt zu dem Cluster, der diesen ersetzt hat; lassen Sie die Administration einen der beiden anhalten
 detail-recovery-entries-limit = eine Wiederherstellung führt höchstens { $max } Einträge; halten Sie weitere Container mit `hold place` an
 detail-recovery-entries-open = Einträge von `recovery show` sind noch offen ({ $entries }); setzen Sie ihre Sperren mit `recovery hold`, oder akzeptieren Sie jeden mit seiner Nummer
 detail-recovery-entry-unknown = den Eintrag { $entry } gibt es nicht; siehe `recovery show`

@@ -51,6 +51,7 @@ detail-security-bulk-reads = gelesene Fälle oder Rohdatensätze
 detail-security-threshold-reached = { $subject }: { $count } { $events } innerhalb von { $window_min } Minuten
 detail-backup-keeps-erased-data = die Sicherung von { $node } behält möglicherweise gelöschte Daten: { $cause }
 detail-backup-key-unconfirmed = niemand hat den Wiederherstellungsschlüssel bestätigt, ohne den sich die Sicherungen von { $node } nicht wiederherstellen lassen
+detail-backup-on-data-device = die Sicherungen von { $node } liegen auf demselben Datenträger wie seine Daten, und kein anderer Rechner hat eine Kopie
 detail-backup-not-encrypted = die Sicherungen von { $node } sind nicht verschlüsselt, weil der Cluster keinen Wiederherstellungsschlüssel hat
 detail-backup-of-node-failed = die Sicherung von { $node } ist fehlgeschlagen: { $cause }
 detail-model-server-unusable = { $node } kann den externen Algorithmus { $model } nicht verwenden:

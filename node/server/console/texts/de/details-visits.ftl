@@ -143,6 +143,7 @@ detail-record-part-out-of-order = ein anderer Teil dieses Datensatzes muss zuers
 detail-record-parts-inconsistent = seine Containernummern oder zugehörigen Datensätze passen nicht zu ihm
 detail-recovery-exit-unsettled = { $container } ({ $inspection }) ist ausgefahren und durch die Wiederherstellung nicht erledigt; prüfen Sie seinen Fall
 detail-recovery-frozen = der Cluster wurde wiederhergestellt und gibt nichts frei, bis zwei Personen bestätigen; siehe `recovery show`
+detail-recovery-replaced = ein wiederhergestellter Cluster hat diesen ersetzt, der nichts freigibt, bis zwei Personen bestätigen; siehe `recovery show`
 detail-release-own-upload = { $principal } hat einen Scan zu { $inspection } hochgeladen oder zählt als dieselbe Person wie die hochladende; eine andere Person muss den Container freigeben
 detail-release-record-pending = hat einen neuen Datensatz eines Scanners, der noch nicht ausgewertet ist; warten Sie das Ergebnis ab, und entscheiden Sie dann
 detail-release-refused = { $container } ({ $inspection }) { $problem }

@@ -3,6 +3,7 @@ role-worker = Hintergrunddienst
 event-job_changed = Sicherungs- oder Trainingsauftrag aktualisiert
 remedy-backup-erasure = Lassen Sie im Sicherungsziel alte Versionen verfallen oder das Löschen erlauben, und quittieren Sie dann.
 remedy-backup-key = Lassen Sie auf diesem Rechner `portcullis cluster backup-key` ausführen, und den Schlüssel aus Ihrer Abschrift eingeben.
+remedy-backup-device = Lassen Sie die Sicherungen auf einen anderen Datenträger, ein Netzlaufwerk oder in einen Bucket schreiben, oder einen Rechner hinzufügen.
 remedy-backup-node = Lassen Sie das Sicherungsziel prüfen und den Knoten erneut sichern.
 remedy-backup = Lesen Sie die Ursache unter Technik, prüfen Sie Hintergrunddienst und Sicherungsziel und versuchen Sie es erneut.
 alarm-backup = Eine Sicherung oder Testwiederherstellung ist fehlgeschlagen oder überfällig, oder das Sicherungsziel behält gelöschte Daten ({ $about }).

@@ -3,6 +3,7 @@ role-worker = worker
 event-job_changed = Backup or training job updated
 remedy-backup-erasure = Have an operator make the bucket expire old versions or allow deletes, then acknowledge.
 remedy-backup-key = Have an operator run `portcullis cluster backup-key` on that machine, and type the key from your copy.
+remedy-backup-device = Have the administrator send the backups to another disk, a share or a bucket, or add a machine.
 remedy-backup-node = Have an operator check the backup disk or bucket, and back up that node again.
 remedy-backup = Read the cause under Equipment, check the worker and the backup disk, and try again.
 view-equipment = Equipment

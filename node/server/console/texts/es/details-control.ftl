@@ -257,6 +257,7 @@ detail-radiation-detected-nearby = el portal de radiación detectó { $source } 
 detail-readings-replayed = las mediciones de { $device } del arranque { $boot }, a partir de la número { $first }, ya se usaron
 detail-reason-length = se necesita un motivo de 1 a { $max_bytes } bytes
 detail-recovery-confirmed = dos funcionarios ya confirmaron la recuperación; consulte `recovery show`
+detail-recovery-successor-runs = { $node } sigue en contacto con el clúster que sustituyó a este; pida al administrador que pare uno de los dos
 detail-recovery-entries-limit = una recuperación enumera { $max } entradas como máximo; detenga los demás contenedores con `hold place`
 detail-recovery-entries-open = aún hay entradas pendientes en `recovery show` ({ $entries }); ordene sus bloqueos con `recovery hold`, o acepte cada una por su número
 detail-recovery-entry-unknown = no existe la entrada { $entry }; consulte `recovery show`

@@ -51,6 +51,7 @@ detail-security-bulk-reads = consultas de casos o de mediciones brutas
 detail-security-threshold-reached = { $subject }: { $count } { $events } en { $window_min } minutos
 detail-backup-keeps-erased-data = la copia de seguridad de { $node } puede conservar datos borrados: { $cause }
 detail-backup-key-unconfirmed = nadie ha confirmado la clave de recuperación, sin la cual no se pueden restaurar las copias de seguridad de { $node }
+detail-backup-on-data-device = las copias de seguridad de { $node } están en el mismo disco que sus datos, y ninguna otra máquina tiene una copia
 detail-backup-not-encrypted = las copias de seguridad de { $node } no están cifradas, porque el clúster no tiene clave de recuperación
 detail-backup-of-node-failed = la copia de seguridad de { $node } falló: { $cause }
 detail-model-server-unusable = { $node } no puede usar el algoritmo externo { $model }:

@@ -143,6 +143,7 @@ detail-record-part-out-of-order = primero debe interpretarse otra parte de este 
 detail-record-parts-inconsistent = sus números de contenedor o sus registros relacionados no concuerdan con él
 detail-recovery-exit-unsettled = { $container } ({ $inspection }) salió, y la recuperación no lo resuelve; revise su caso
 detail-recovery-frozen = el clúster se restauró y no concede ningún levante hasta que dos funcionarios confirmen; consulte `recovery show`
+detail-recovery-replaced = un clúster restaurado ha sustituido a este, que no concede ningún levante hasta que dos funcionarios confirmen; consulte `recovery show`
 detail-release-own-upload = { $principal } subió un escaneo de { $inspection }, o cuenta como la misma persona que lo subió; debe conceder el levante otro funcionario
 detail-release-record-pending = tiene un registro nuevo del escáner que aún no se ha interpretado; espere su resultado y luego decida
 detail-release-refused = { $container } ({ $inspection }) { $problem }

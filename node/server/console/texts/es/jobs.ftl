@@ -4,6 +4,7 @@ role-worker = ejecutor
 event-job_changed = Trabajo de copia de seguridad o de entrenamiento actualizado
 remedy-backup-erasure = Pida a un operador del sistema que configure el bucket para que las versiones antiguas caduquen o se puedan borrar; luego dé por atendida la alarma.
 remedy-backup-key = Pida a un operador del sistema que ejecute `portcullis cluster backup-key` en esa máquina y escriba la clave de su copia.
+remedy-backup-device = Pida al administrador que envíe las copias a otro disco, a una carpeta compartida o a un bucket, o que añada una máquina.
 remedy-backup-node = Pida a un operador del sistema que revise el disco o el bucket de copias y repita la copia de seguridad de ese nodo.
 remedy-backup = Lea la causa en Equipos, revise el ejecutor y el disco de copias, e inténtelo de nuevo.
 alarm-backup = Una copia de seguridad o una restauración de prueba falló o está atrasada, o el destino de las copias conserva datos borrados ({ $about }).

@@ -258,6 +258,7 @@ detail-radiation-detected-nearby = le portique radiologique a détecté { $sourc
 detail-readings-replayed = les mesures de { $device } du démarrage { $boot }, à partir du numéro { $first }, ont déjà été utilisées
 detail-reason-length = il faut un motif de 1 à { $max_bytes } octets
 detail-recovery-confirmed = deux agents ont déjà confirmé la reprise ; voir `recovery show`
+detail-recovery-successor-runs = { $node } est toujours en contact avec le cluster qui a remplacé celui-ci ; demandez à l’administrateur d’arrêter l’un des deux
 detail-recovery-entries-limit = une reprise compte au plus { $max } entrées ; arrêtez les autres conteneurs avec `hold place`
 detail-recovery-entries-open = des entrées de `recovery show` sont encore ouvertes ({ $entries }) ; posez leurs blocages avec `recovery hold`, ou acceptez chacune par son numéro
 detail-recovery-entry-unknown = l’entrée { $entry } n’existe pas ; voir `recovery show`

@@ -52,6 +52,7 @@ detail-security-bulk-reads = consultations de dossiers ou de mesures brutes
 detail-security-threshold-reached = { $subject } : { $count } { $events } en { $window_min } minutes
 detail-backup-keeps-erased-data = la sauvegarde de { $node } conserve peut-être des données effacées : { $cause }
 detail-backup-key-unconfirmed = personne n’a confirmé la clé de récupération, sans laquelle les sauvegardes de { $node } ne peuvent pas être restaurées
+detail-backup-on-data-device = les sauvegardes de { $node } sont sur le même disque que ses données, et aucune autre machine n’en a de copie
 detail-backup-not-encrypted = les sauvegardes de { $node } ne sont pas chiffrées, car le cluster n’a pas de clé de récupération
 detail-backup-of-node-failed = la sauvegarde de { $node } a échoué : { $cause }
 detail-model-server-unusable = { $node } ne peut pas utiliser l’algorithme externe { $model } :

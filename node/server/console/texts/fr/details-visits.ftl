@@ -144,6 +144,7 @@ detail-record-part-out-of-order = une autre partie de cet enregistrement doit d�
 detail-record-parts-inconsistent = ses numéros de conteneur ou les enregistrements liés ne concordent pas avec lui
 detail-recovery-exit-unsettled = { $container } ({ $inspection }) est sorti et la reprise n’a pas réglé son cas ; vérifiez son dossier
 detail-recovery-frozen = le cluster a été restauré, et n’accorde aucune mainlevée tant que deux agents n’ont pas confirmé ; voir `recovery show`
+detail-recovery-replaced = un cluster restauré a remplacé celui-ci, qui n’accorde aucune mainlevée tant que deux agents n’ont pas confirmé ; voir `recovery show`
 detail-release-own-upload = { $principal } a téléversé un scan de { $inspection }, ou compte comme la même personne que l’auteur du téléversement ; la mainlevée doit être accordée par un autre agent
 detail-release-record-pending = a un nouvel enregistrement de scanner qui n’est pas encore interprété ; attendez son résultat, puis décidez
 detail-release-refused = { $container } ({ $inspection }) { $problem }

@@ -5,6 +5,7 @@ event-job_changed = Sauvegarde ou apprentissage mis à jour
 alarm-backup = Une sauvegarde ou un test de restauration a échoué ou est en retard, ou le support de sauvegarde conserve des données effacées ({ $about }).
 remedy-backup-erasure = Demandez à un exploitant que le compartiment fasse expirer les anciennes versions ou autorise les suppressions, puis acquittez.
 remedy-backup-key = Demandez à un exploitant d’exécuter `portcullis cluster backup-key` sur cette machine et de saisir la clé depuis votre copie.
+remedy-backup-device = Demandez à l’administrateur d’envoyer les sauvegardes vers un autre disque, un partage ou un compartiment, ou d’ajouter une machine.
 remedy-backup-node = Faites vérifier le disque ou le compartiment de sauvegarde par un exploitant, et sauvegardez à nouveau ce nœud.
 remedy-backup = Lisez la cause sous Équipements, vérifiez l’exécuteur et le disque de sauvegarde, puis réessayez.
 view-equipment = Équipements

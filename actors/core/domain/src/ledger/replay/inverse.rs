@@ -236,6 +236,7 @@ impl Ledger {
                 folder_readable: true,
                 delivered_until: Some(self.now),
             },
+            Event::RecoveryStarted { size: 0, until, .. } => ClusterCommand::FreezeReplaced { replaced_at: until },
             // `Found` founds (bootstraps) the cluster.
             Event::Founded { cluster, ref policy } => ClusterCommand::Found {
                 cluster,

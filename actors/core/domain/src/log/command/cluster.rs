@@ -262,6 +262,11 @@ pub enum ClusterCommand {
         /// The time of the last restored entry.
         until: crate::base::id::Timestamp,
     },
+    /// Freezes the releases of a cluster that has met its successor, which is a cluster that was restored from it.
+    FreezeReplaced {
+        /// The time of the restore, after which holds may have gone to the successor.
+        replaced_at: crate::base::id::Timestamp,
+    },
     /// Allocates an image to an analyst, or takes it back.
     Allocation(super::AllocationCommand),
     /// Records a heartbeat from a scanner's gateway. Changes the replicated state, but adds no entry to the decision
@@ -288,7 +293,7 @@ canonical!(enum ClusterCommand {
     14 => SetDrawKey { public, secret, replaces },
     24 => SetLogKey { public, secret, endorsement, replaces },
     15 => ExpirePersonalData { records },
-    48 => ExpireWaits { inspection },
+    48 => ExpireWaits { inspection }, 83 => FreezeReplaced { replaced_at },
     26 => RecordFairness { policy, check },
     20 => AdvanceWebhooks { progress }, 21 => SuspendWebhook { name, run },
     75 => RecordMailSent { recipients, totals },

@@ -186,6 +186,7 @@ impl CommandBody {
             ) => Version::V1,
             Self::External(ExternalCommand { body: E::User(_), .. }) => Version::V6,
             Self::Cluster(C::ExpireWaits { .. }) => Version::V6,
+            Self::Cluster(C::FreezeReplaced { .. }) => Version::V8,
             // Allowed at any version, because the node that restores a backup is the new cluster's only member.
             Self::Cluster(C::RestoreFrozen { .. }) => Version::V1,
             Self::External(ExternalCommand {

@@ -109,6 +109,41 @@ fn old_and_new_releases_wait_for_two_officers_whatever_the_version_of_the_backup
 }
 
 #[test]
+fn a_cluster_that_meets_its_successor_releases_nothing_until_that_has_stopped_and_two_officers_confirm() {
+    let meet_successor = |port: &mut Port| {
+        let replaced_at = port.ledger.now();
+        port.cluster(ClusterCommand::FreezeReplaced { replaced_at })
+    };
+    assert!(meet_successor(&mut Port::at_version(Version::V7, None)).is_err());
+    let replaced_at = portcullis_domain::id::Timestamp(0);
+    assert_eq!(to_bytes(&ClusterCommand::FreezeReplaced { replaced_at })[0], 83);
+
+    let mut port = Port::at_version(Version::NEWEST, Some(SelectionPolicy::with_budget(0)));
+    assert_eq!(send(&mut port, CONTAINER, cuscar("M1", COFFEE, 12)), Stage::Released);
+    let (node, _) = port.ledger.nodes().find(|(_, record)| record.up).unwrap();
+    let alarm = AlarmKey::Split(node);
+    let cause = portcullis_domain::detail!("other-cluster-met", node, peer = NodeId(9));
+    port.cluster(ClusterCommand::raise_alarm(alarm.clone(), cause)).unwrap();
+    meet_successor(&mut port).unwrap();
+    assert_eq!(port.leaves.last().unwrap().event.clearance_change(), Some(false));
+    assert_eq!(blockers(&port, CONTAINER), [Blocker::Frozen]);
+    assert_eq!(port.ledger.former_clusters().count(), 0);
+    let log_size = port.leaves.len();
+    meet_successor(&mut port).unwrap();
+    assert_eq!(port.leaves.len(), log_size, "a second node meets it");
+    port.assert_consistent();
+
+    assert_eq!(
+        confirm_recovery(&mut port, "ana", &[1, 2]),
+        Err(RefusalReason::WrongStage)
+    );
+    port.cluster(ClusterCommand::ClearAlarm { alarm }).unwrap();
+    confirm_with_two_officers(&mut port, &[1, 2]);
+    assert!(may_leave(&port, CONTAINER));
+    port.assert_consistent();
+}
+
+#[test]
 fn lost_holds_are_reinstated_including_on_bills_and_unknown_containers() {
     let mut port = restored_port(Version::NEWEST);
     // Referring the container for examination now does not resolve the entry for its lost review, which is reported
