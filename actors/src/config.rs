@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use portcullis_domain::id::{BootId, NodeId};
 use portcullis_domain::reading::CAPTURE_SKEW_MAX_MS;
+use portcullis_domain::schedule::CALL_UP_TIMEOUT_MS;
 
 /// Identifies one run of a node's process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -62,7 +63,7 @@ impl HostConfig {
             version: 1,
             suspect_after: Duration::from_secs(1),
             down_after: Duration::from_secs(5),
-            call_up_ms: 30 * 60 * 1000,
+            call_up_ms: CALL_UP_TIMEOUT_MS,
             pass_factor: 10,
             standing_ms: 10 * 60 * 1000,
             sensors_ms: 2 * 60 * 1000,

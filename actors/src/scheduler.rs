@@ -304,6 +304,7 @@ impl SchedulerActor {
                         true,
                         lane.next.is_none() && !assignment_pending && !backing_off && !draining
                     ),
+                    closures: Vec::new(),
                 })
             })
             .collect()

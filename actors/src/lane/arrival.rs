@@ -137,6 +137,9 @@ impl LaneActor {
             self.request_pass_start(lane, case.no);
         } else if let Some(next) = lane.next {
             let detail = format!("{} has called up {next}, and {equipment} is {}", self.id, case.stage);
+            if case.missed_call_ups() > 0 {
+                self.extend_call_ups();
+            }
             self.reject_arrival(DeviceReason::NotCalledUp, detail);
         } else if !lane.open {
             self.reject_arrival(DeviceReason::LaneClosed, format!("{} is closed to containers", self.id));

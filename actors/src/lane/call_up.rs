@@ -1,15 +1,25 @@
 //! Call-ups: summons the next assigned container to the lane, and cancels the call-up if it cannot be served.
 
+use std::time::Duration;
+
 use portcullis_domain::command::{AbortCause, ActorBody};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::{DeviceId, EntryNo, InspectionNo, Timestamp};
 use portcullis_domain::lane::Lane;
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::message::ToDevice;
+use portcullis_domain::schedule::PULL_FORWARD_MS;
 use tokio::time::Instant;
 use tracing::{debug, info};
 
 use super::{LaneActor, LaneCommandTag};
+
+/// A lane is busy if its next call-up follows the previous one's end within this port time.
+const REFILL_MS: u64 = 15_000;
+/// The same limit in real time, which matters under an accelerated clock.
+const REFILL_DELAY: Duration = Duration::from_millis(300);
+/// A call-up lasts at most this multiple of its timeout, behind an occupied lane or with extensions.
+const LONGEST_TIMEOUT_FACTOR: u64 = 6;
 
 /// The call-up of the lane's next container.
 pub(super) struct CallUpState {
@@ -32,14 +42,23 @@ impl LaneActor {
     /// Aborts the call-up if the lane closes or the timeout expires before the container arrives. Also aborts if the
     /// container has arrived but no sensor is attached by the timeout.
     pub(super) fn reconcile_call_up(&mut self, ledger: &Ledger, lane: &Lane) {
-        let Some(case) = lane.next.and_then(|inspection_no| ledger.inspection(inspection_no)) else {
-            self.call_up = None;
-            return;
-        };
+        let case = lane.next.and_then(|inspection_no| ledger.inspection(inspection_no));
         // A lagging replica may show a cancellation and a new call-up of the same container in one update.
-        let is_same_call_up =
-            |call_up: &CallUpState| call_up.inspection == case.no && call_up.ready_at == case.ready_at;
-        if !self.call_up.as_ref().is_some_and(is_same_call_up) {
+        let has_ended = |call_up: &mut CallUpState| {
+            case.is_none_or(|case| call_up.inspection != case.no || call_up.ready_at != case.ready_at)
+        };
+        if let Some(ended) = self.call_up.take_if(has_ended) {
+            self.slot_freed_at = Some((self.context.now(), Instant::now()));
+            self.was_call_up_answered = lane.current == Some(ended.inspection);
+            if self.was_call_up_answered
+                && self.context.now().millis_since(ended.created_at) < self.context.config.call_up_ms
+            {
+                self.call_up_extension_ms /= 2;
+            }
+        }
+        let Some(case) = case else { return };
+        if self.call_up.is_none() {
+            self.measure_cycle();
             self.call_up = Some(CallUpState {
                 inspection: case.no,
                 ready_at: case.ready_at,
@@ -54,11 +73,15 @@ impl LaneActor {
             .arrival
             .as_ref()
             .is_some_and(|arrival| arrival.equipment == case.equipment);
-        let timed_out = self.has_timed_out(
-            call_up.created_at,
-            call_up.created_instant,
-            self.context.config.call_up_ms,
-        );
+        // The truck may be queueing behind the previous one.
+        let is_lane_empty = lane.current.is_none()
+            && self.pass.is_none()
+            && self.context.now().millis_since(self.idle_since) >= PULL_FORWARD_MS;
+        let timeout_ms = match is_lane_empty {
+            true => self.context.config.call_up_ms + self.call_up_extension_ms,
+            false => self.context.config.call_up_ms * LONGEST_TIMEOUT_FACTOR,
+        };
+        let timed_out = self.has_timed_out(call_up.created_at, call_up.created_instant, timeout_ms);
         let cause = match (lane.open, has_arrived) {
             (false, false) => Some(AbortCause::LaneClosed),
             (_, false) if timed_out => Some(AbortCause::TimedOut),
@@ -87,6 +110,26 @@ impl LaneActor {
             }
             let recipients: Vec<DeviceId> = self.devices.keys().cloned().collect();
             self.send_all(&recipients, &message);
+        }
+    }
+
+    /// Gives trucks more time, because one came after its call-up had ended. Each punctual truck halves the extension.
+    pub(super) fn extend_call_ups(&mut self) {
+        let timeout_ms = self.context.config.call_up_ms;
+        self.call_up_extension_ms =
+            (self.call_up_extension_ms + timeout_ms).min(timeout_ms * (LONGEST_TIMEOUT_FACTOR - 1));
+    }
+
+    /// Records a new call-up. One that replaces an absent truck's ends no cycle, so the lost time lowers the rate.
+    fn measure_cycle(&mut self) {
+        let now = self.context.now();
+        let is_busy = self.slot_freed_at.is_some_and(|(freed_at, freed_instant)| {
+            now.millis_since(freed_at) <= REFILL_MS || freed_instant.elapsed() <= REFILL_DELAY
+        });
+        if !is_busy {
+            self.cycles.record_idle();
+        } else if self.was_call_up_answered {
+            self.cycles.record_busy_call_up(now);
         }
     }
 

@@ -30,6 +30,7 @@ use portcullis_domain::id::{DeviceId, InspectionNo, LaneId, PassNo, Timestamp};
 use portcullis_domain::ledger::DeviceMark;
 use portcullis_domain::message::{DeviceReason, LaneLoad, Steer, ToDevice};
 use portcullis_domain::outcome::Refusal;
+use portcullis_domain::schedule::CycleMeter;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 use tracing::{error, info};
@@ -131,8 +132,13 @@ pub(crate) struct LaneActor {
     barrier_order: Option<BarrierOrder>,
     /// The earliest time to retry a refused abort.
     next_abort_at: Instant,
-    /// Moving average of the pass duration, in seconds of port time. `None` before the first pass.
-    average_pass_s: Option<u32>,
+    cycles: CycleMeter,
+    /// When the previous call-up ended, in port time and in real time.
+    slot_freed_at: Option<(Timestamp, Instant)>,
+    /// Whether the previous call-up ended with the start of its pass.
+    was_call_up_answered: bool,
+    /// Added to the timeout of call-ups after trucks came too late, so that a port with long drives keeps moving.
+    call_up_extension_ms: u64,
     idle_since: Timestamp,
     last_report: Option<(LaneLoad, Instant)>,
     /// The earliest time to open another visit, so that the local replica can catch up with the previous one.
@@ -162,7 +168,10 @@ impl ActorBehaviour for LaneActor {
             last_seen_on_lane: None,
             barrier_order: None,
             next_abort_at: Instant::now(),
-            average_pass_s: None,
+            cycles: CycleMeter::default(),
+            slot_freed_at: None,
+            was_call_up_answered: false,
+            call_up_extension_ms: 0,
             idle_since: Timestamp::ZERO,
             last_report: None,
             next_visit_at: Instant::now(),

@@ -269,12 +269,6 @@ impl LaneActor {
     fn store_and_score(&mut self) {
         let Some(pass) = &mut self.pass else { return };
         pass.phase = PassPhase::Recording;
-        let duration_s = u32::try_from(self.context.now().millis_since(pass.started_at) / 1000).unwrap_or(u32::MAX);
-        self.average_pass_s = Some(match self.average_pass_s {
-            // Exponential moving average with a weight of 1/8 for the new pass.
-            Some(average) => average - average / 8 + duration_s / 8,
-            None => duration_s,
-        });
         let (inspection, pass_no) = (pass.inspection, pass.pass);
         let readings = pass.take_readings();
         let early_uploads = std::mem::take(&mut pass.early_uploads);

@@ -31,6 +31,12 @@ section! {
             "Call timeout in milliseconds, if the client set no deadline or a later one. 10 s covers several leader \
              failovers.",
         }
+        /// Timeout of a call-up, in port time.
+        pub call_up: Duration as call_up_ms in Millis {
+            Integer(60_000, 7_200_000), Value("300000"),
+            "Time for a truck to reach its lane after a call-up, in milliseconds of the port's clock. The lane then \
+             calls another. It allows up to six times as long while trucks come late.",
+        }
         /// Idle timeout of streams.
         pub stream_idle: Duration as stream_idle_ms in Millis {
             Integer(100, TIMER_MAX_MS), Value("30000"),

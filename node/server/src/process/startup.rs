@@ -451,6 +451,7 @@ impl Startup {
         host_config.down_after = config.liveness.down;
         host_config.suspect_after = config.liveness.suspect;
         host_config.mailbox = config.limits.mailbox;
+        host_config.call_up_ms = config.limits.call_up.as_millis() as u64;
         let tolerance_ms = MIN_CAPTURE_TOLERANCE.as_millis() as f64 * config.clock.speed;
         // The maximum clock skew of a reading's capture time, in port time.
         host_config.capture_off_ms = host_config.capture_off_ms.max(tolerance_ms as u64);

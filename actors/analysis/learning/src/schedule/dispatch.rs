@@ -82,6 +82,7 @@ fn dispatch_with_planner(simulation: &mut Simulation<'_>) {
             free_at: Timestamp(free_at_ms),
             pass_s: (model.pass_ms / 1_000) as u32,
             slot_free,
+            closures: Vec::new(),
         })
         .collect();
     if waiting.is_empty() || !lanes.iter().any(|lane| lane.slot_free) {

@@ -171,6 +171,7 @@ rules! {
     V8 ReleasesHaveWayOut "A transhipment or shortlanded container that is reported leaving by road raises an alarm.",
     V8 MissingInputIsAwaited "A refused document, omitted goods, a mistyped master bill or a silent partner suspends a release until the input arrives.",
     V8 OnlyCustomsStopsForeignCargo "Another terminal's refused document or reported exit only raises an alarm, and leaves the release alone.",
+    V8 AbsentTrucksKeepTheirTurn "A container that misses its call-up keeps its waiting time, and pauses for longer each time.",
     V8 ConsignmentsCountOnce "A bill that is sent again under a new number, with the same code and mass, adds no mass.",
     V8 BackupsAreEncrypted "A node that has a backup key encrypts what it writes to a backup store.",
     V8 ReplacedClustersFreeze "A cluster that meets a cluster that was restored from it freezes its releases.",

@@ -406,6 +406,13 @@ impl Ledger {
         let case = self.require_inspection(no)?;
         let running = case.stage.lane() == Some(id) && !case.pass_complete;
         require_stage(case, running, detail!("expected-pass-running"))?;
+        let cause = match (cause, case.stage) {
+            (AbortCause::TimedOut | AbortCause::Absent, Stage::Assigned { .. }) => {
+                self.legacy_absence_cause().unwrap_or(AbortCause::Absent)
+            }
+            (AbortCause::Absent, _) => AbortCause::TimedOut,
+            _ => cause,
+        };
         Decision::event(Event::Aborted {
             inspection: no,
             lane: id,

@@ -83,7 +83,6 @@ use crate::log::event::{Actor, Event, LEAF_MAX, Leaf};
 use crate::log::outcome::{Answer, Applied, Outcome, Refusal, RefusalReason};
 use crate::screening::drift::DriftAlarm;
 
-pub use crate::log::transitions::NO_SHOW_BACKOFF_MS;
 pub use crate::sensing::device_mark::DeviceMark;
 pub use access::Scope;
 pub use exit_preview::ExitPreview;

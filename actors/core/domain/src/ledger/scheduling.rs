@@ -5,7 +5,7 @@
 //! instead. Advice is not binding: a pass on any suitably equipped lane counts.
 
 use super::validation::refuse;
-use super::{Decision, Ledger, NO_SHOW_BACKOFF_MS, ScannerState};
+use super::{Decision, Ledger, ScannerState};
 use crate::base::id::{Epoch, LaneId, TerminalId, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::log::command::ActorBody;
@@ -19,7 +19,7 @@ use crate::sensing::lane::Lane;
 
 /// A lane that uses advice takes more containers until its queue would take this long to scan. Advice also stops
 /// counting towards the queue after this long, so that trucks that never arrive do not use up capacity.
-const QUEUE_HORIZON_MS: u64 = NO_SHOW_BACKOFF_MS;
+const QUEUE_HORIZON_MS: u64 = 15 * 60_000;
 
 /// The kinds of waiting containers, in the order in which they are planned.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -94,9 +94,7 @@ impl Ledger {
         for &case in cases {
             if let Some((advised, _)) = case.visit.lane_work.advised_lane {
                 let required = self.sensors_for_next_lane(case, policy);
-                let is_capable = |lane: &CandidateLane| {
-                    lane.lane == advised && required.iter().all(|sensor| lane.can.contains(sensor))
-                };
+                let is_capable = |lane: &CandidateLane| lane.lane == advised && lane.can_scan(&required);
                 // A rescan required by the policy (`second_look`) does not count on an observe-only lane.
                 let would_not_count = case.second_look.is_some() && self.is_observe_only(advised);
                 if !is_advisory(advised)
@@ -149,7 +147,7 @@ impl Ledger {
                     inspection: case.no,
                     version: case.version,
                     priority: case.priority,
-                    ready_at: case.ready_at,
+                    ready_at: case.waiting_since(),
                     due_at: case.due_at,
                     needs: self.sensors_for_next_lane(case, policy),
                 });
@@ -215,6 +213,7 @@ impl Ledger {
             }),
             pass_s: lane.spec.usual_pass_s,
             slot_free: queued * pass_ms < QUEUE_HORIZON_MS,
+            closures: Vec::new(),
         }
     }
 

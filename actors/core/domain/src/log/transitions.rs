@@ -32,9 +32,8 @@ use crate::screening::selection::Targeting;
 use crate::screening::visit::Visit;
 use crate::sensing::evidence::Evidence;
 
-/// The delay before a container that was called to a lane but never arrived is called again, in milliseconds of log
-/// time.
-pub const NO_SHOW_BACKOFF_MS: u64 = 15 * 60 * 1000;
+/// The pause after a missed call-up up to cluster version 7, in milliseconds of log time.
+const NO_SHOW_BACKOFF_MS: u64 = 15 * 60 * 1000;
 
 /// An event's position and timestamp in the log.
 #[derive(Debug, Clone, Copy)]
@@ -221,12 +220,16 @@ impl Inspection {
             Event::Aborted { cause, .. } => {
                 let called_up = matches!(self.stage, Stage::Assigned { .. });
                 self.requeue_aborted(position);
-                if called_up && cause == AbortCause::TimedOut {
-                    // The container never arrived. As the oldest in the queue it would be called up again at once and
-                    // block the lanes indefinitely. It backs off instead, and a lane can still accept it when it
-                    // arrives.
+                // A container that never came is the oldest in the queue, so it would be called up again at once and
+                // block the lanes indefinitely. It pauses instead, and a lane can still accept it when it arrives.
+                let pause_ms = match cause {
+                    AbortCause::Absent => Some(self.record_absence()),
+                    AbortCause::TimedOut if called_up => Some(NO_SHOW_BACKOFF_MS),
+                    _ => None,
+                };
+                if let Some(pause_ms) = pause_ms {
                     self.stage = Stage::Profiled;
-                    self.ready_at = position.at.plus_millis(NO_SHOW_BACKOFF_MS);
+                    self.ready_at = position.at.plus_millis(pause_ms);
                 }
             }
             Event::SecondLookGranted {
@@ -486,6 +489,10 @@ impl Inspection {
         self.priority = priority.unwrap_or(self.priority);
         if let Some(ready_at) = ready_at {
             self.ready_at = ready_at;
+            if ready_at > position.at {
+                // The container is booked for another time, so its wait starts again.
+                self.visit.lane_work.absences = None;
+            }
             if self.stage == Stage::Queued && ready_at > position.at {
                 self.stage = Stage::Profiled;
             }

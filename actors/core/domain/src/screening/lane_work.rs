@@ -9,6 +9,7 @@ use crate::screening::fusion::{Reason, applicable_requirements};
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::{Policy, Tier};
 use crate::screening::scan_waiver::WaivedScan;
+use crate::screening::schedule::pause_after_absence_ms;
 use crate::sensing::evidence::Modality;
 
 /// Marks the optional waiver. It precedes an `Option`, which starts with 0 or 1.
@@ -16,6 +17,9 @@ const WAIVED_SCAN_TAG: u8 = 0x80;
 const SIGNED_OFF_TAG: u8 = 0x81;
 const STATED_ARRIVAL_TAG: u8 = 0x82;
 const LOAD_SINCE_TAG: u8 = 0x83;
+const ABSENCES_TAG: u8 = 0x84;
+/// After more missed call-ups a container goes to the back of the queue, or those that never come would block it.
+const EXCUSED_ABSENCES: u32 = 3;
 
 /// A visit's outstanding scanning work. Empty before cluster version 6.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -37,6 +41,8 @@ pub struct LaneWork {
     pub(crate) stated_arrival: Option<Timestamp>,
     /// Earlier scans may show another load. From cluster version 8.
     pub(crate) load_since: Option<Timestamp>,
+    /// When the container began to wait, and how many call-ups it has missed since. From cluster version 8.
+    pub(crate) absences: Option<(Timestamp, u32)>,
 }
 
 impl Canonical for LaneWork {
@@ -45,6 +51,7 @@ impl Canonical for LaneWork {
         put_tagged(SIGNED_OFF_TAG, &self.signed_off, out);
         put_tagged(STATED_ARRIVAL_TAG, &self.stated_arrival, out);
         put_tagged(LOAD_SINCE_TAG, &self.load_since, out);
+        put_tagged(ABSENCES_TAG, &self.absences, out);
         self.advised_lane.put(out);
         self.rescan_order.put(out);
         self.completion.put(out);
@@ -57,6 +64,7 @@ impl Canonical for LaneWork {
             signed_off: take_tagged(SIGNED_OFF_TAG, "signed-off sensors", from)?,
             stated_arrival: take_tagged(STATED_ARRIVAL_TAG, "stated arrival", from)?,
             load_since: take_tagged(LOAD_SINCE_TAG, "time of the load", from)?,
+            absences: take_tagged(ABSENCES_TAG, "missed call-ups", from)?,
             advised_lane: Canonical::take(from)?,
             rescan_order: Canonical::take(from)?,
             completion: Canonical::take(from)?,
@@ -80,6 +88,26 @@ pub(crate) struct EvidenceCompletion {
 canonical!(struct EvidenceCompletion { evidence, tier, prior_ruling_count });
 
 impl Inspection {
+    /// Returns when the container began to wait for a lane. Its first missed call-ups postpone only `ready_at`.
+    pub fn waiting_since(&self) -> Timestamp {
+        match self.visit.lane_work.absences {
+            Some((since, ..=EXCUSED_ABSENCES)) => since,
+            _ => self.ready_at,
+        }
+    }
+
+    /// Returns how many call-ups the container has missed since it began to wait.
+    pub fn missed_call_ups(&self) -> u32 {
+        self.visit.lane_work.absences.map_or(0, |(_, count)| count)
+    }
+
+    /// Counts a missed call-up, and returns the pause before the next one, in milliseconds.
+    pub(crate) fn record_absence(&mut self) -> u64 {
+        let count = self.missed_call_ups().saturating_add(1);
+        self.visit.lane_work.absences = Some((self.waiting_since(), count));
+        pause_after_absence_ms(count)
+    }
+
     /// Whether a decided container has to pass a lane again: by an officer's order, or because a required or due check
     /// was not made. Without an order, a container that is held or has a radiation alarm stays where it is.
     pub fn awaits_rescan(&self) -> bool {

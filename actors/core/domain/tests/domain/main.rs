@@ -20,6 +20,7 @@ mod history;
 mod installation;
 mod mail;
 mod office;
+mod planner;
 mod properties;
 mod replay;
 mod rollout;

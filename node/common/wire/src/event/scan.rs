@@ -145,7 +145,7 @@ fn encode_cause(cause: AbortCause) -> pb::AbortCause {
         AbortCause::NodeLost => pb::AbortCause::NodeLost,
         AbortCause::LaneMoved => pb::AbortCause::LaneMoved,
         AbortCause::DeviceLost => pb::AbortCause::DeviceLost,
-        AbortCause::TimedOut => pb::AbortCause::TimedOut,
+        AbortCause::TimedOut | AbortCause::Absent => pb::AbortCause::TimedOut,
         AbortCause::LaneClosed => pb::AbortCause::LaneClosed,
     }
 }

@@ -1,9 +1,10 @@
-//! Lane definitions, and the commands of lanes and fusion shards, up to cluster version 5.
+//! Lane definitions, and the commands of lanes and fusion shards, up to cluster version 7.
 
 use crate::base::refusal::Refusal;
 use crate::base::version::Rule;
 use crate::ledger::Ledger;
 use crate::ledger::external::lane_busy_refusal;
+use crate::log::command::AbortCause;
 use crate::log::event::Event;
 use crate::screening::drift::ChartKey;
 use crate::screening::fusion::Verdict;
@@ -30,6 +31,12 @@ impl Ledger {
         self.before(Rule::AllPassesCount)?;
         let selection = case.targeting.selection.as_ref();
         Some(selection.is_some_and(|selection| selection.draw.is_some() || !selection.controls.sensors.is_empty()))
+    }
+
+    /// Up to version 7, a container that missed its call-up lost its waiting time, and always paused for 15 minutes.
+    pub(in crate::ledger) fn legacy_absence_cause(&self) -> Option<AbortCause> {
+        self.before(Rule::AbsentTrucksKeepTheirTurn)?;
+        Some(AbortCause::TimedOut)
     }
 
     /// Up to version 5, a container could be released despite a mandatory finding.

@@ -180,13 +180,19 @@ pub enum AbortCause {
     LaneMoved,
     /// A detector of the lane was lost, or its readings could not be accepted.
     DeviceLost,
-    /// The container never came, or the pass never ended.
+    /// The pass never ended, or the container never came.
     TimedOut,
     /// An operator closed the lane.
     LaneClosed,
+    /// The container never came, and keeps its waiting time. From cluster version 8, the ledger logs this for a call-up
+    /// that timed out. The API has one name for both.
+    #[strum(serialize = "timed_out")]
+    Absent,
 }
 
-canonical!(enum AbortCause { 1 => NodeLost, 2 => LaneMoved, 3 => DeviceLost, 4 => TimedOut, 5 => LaneClosed });
+canonical!(enum AbortCause {
+    1 => NodeLost, 2 => LaneMoved, 3 => DeviceLost, 4 => TimedOut, 5 => LaneClosed, 6 => Absent
+});
 
 impl AbortCause {
     /// Returns the name used in the API and in logs.

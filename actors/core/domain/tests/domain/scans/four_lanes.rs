@@ -619,6 +619,7 @@ impl Site {
                     free_at: self.now,
                     pass_s: lane.spec.usual_pass_s,
                     slot_free: lane.next.is_none(),
+                    closures: Vec::new(),
                 });
             let cases = self.ledger.inspections_from(InspectionNo(0)).map(AsRef::as_ref);
             let commands = self.ledger.plan_lanes(
