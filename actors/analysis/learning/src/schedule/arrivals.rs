@@ -1,10 +1,10 @@
-//! Inputs to the scheduling simulation: container arrivals and lane models.
+//! The containers that arrive in the scheduling simulation, generated or read from a table.
 
 use portcullis_domain::evidence::Modality;
 use thiserror::Error;
 
 use crate::noise::SeededRng;
-use portcullis_detectors::table::{CellLocation, Table, TableError};
+use portcullis_detectors::table::{CellLocation, Row, Table, TableError};
 
 const COLUMNS: [&str; 4] = ["ready_s", "due_s", "needs", "priority"];
 const DAY_MS: f64 = 86_400_000.0;
@@ -26,9 +26,9 @@ const ARRIVALS_MAX: usize = 5_000_000;
 /// A container arriving for a scan.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Arrival {
-    /// Earliest time at which the container can be called to a lane, in milliseconds since the start.
+    /// Earliest time at which the container can be called to a lane, in milliseconds.
     pub ready_ms: u64,
-    /// Deadline for completing the scan, in milliseconds since the start.
+    /// Deadline for completing the scan, in milliseconds.
     pub due_ms: Option<u64>,
     /// Required modalities.
     pub needs: Vec<Modality>,
@@ -36,36 +36,6 @@ pub struct Arrival {
     pub priority: u8,
     /// Pass duration as a multiple of the lane's mean.
     pub effort: f64,
-}
-
-/// A simulated lane.
-#[derive(Debug, Clone, PartialEq)]
-pub struct LaneModel {
-    /// Supported modalities.
-    pub can: Vec<Modality>,
-    /// Mean pass duration in milliseconds.
-    pub pass_ms: u64,
-}
-
-impl LaneModel {
-    /// Creates `count` lanes: half with X-ray only, a quarter with X-ray and radiation, and a quarter with X-ray,
-    /// radiation and NQR. Lanes with more modalities are slower.
-    pub fn mixed_lanes(count: usize) -> Vec<Self> {
-        const ALL: [Modality; 3] = [Modality::Radiography, Modality::Radiation, Modality::Nqr];
-        (0..count)
-            .map(|lane| {
-                let modality_count = match 4 * lane / count.max(1) {
-                    0 | 1 => 1,
-                    2 => 2,
-                    _ => 3,
-                };
-                Self {
-                    can: ALL[..modality_count].to_vec(),
-                    pass_ms: 150_000 + 30_000 * modality_count as u64,
-                }
-            })
-            .collect()
-    }
 }
 
 /// Generates bursty traffic in which 25 % of containers have a deadline and 30 % need more than an X-ray image.
@@ -117,19 +87,19 @@ impl Traffic {
 }
 
 /// Samples a log-normal pass duration factor with mean 1.
-fn sample_duration_factor(rng: &mut SeededRng) -> f64 {
+pub(super) fn sample_duration_factor(rng: &mut SeededRng) -> f64 {
     libm::exp(PASS_DURATION_SIGMA * rng.normal() - PASS_DURATION_SIGMA * PASS_DURATION_SIGMA / 2.0)
 }
 
-/// An error reading recorded arrivals.
+/// An error reading a table of arrivals or lanes.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
-pub enum ArrivalsError {
+pub enum InputError {
     /// The table is malformed or lacks a required column.
     #[error(transparent)]
     Table(#[from] TableError),
     /// The table is empty or has too many rows.
-    #[error("there are {0} arrivals; 1 to {ARRIVALS_MAX} are needed")]
-    Count(&'static str),
+    #[error("there are {0}; 1 to {1} are needed")]
+    Count(&'static str, usize),
     /// A cell has an invalid value.
     #[error("line {}, column {}: {:?} {why}", .place.line, .place.column, .place.value)]
     Cell {
@@ -145,7 +115,7 @@ pub enum ArrivalsError {
 ///
 /// # Errors
 /// Fails if the table is malformed, empty or too large, or if a cell is invalid. Cell errors give the line and column.
-pub fn read(bytes: &[u8]) -> Result<Vec<Arrival>, ArrivalsError> {
+pub fn read_arrivals(bytes: &[u8]) -> Result<Vec<Arrival>, InputError> {
     let mut table = Table::read(bytes, &COLUMNS)?;
     let column_indices = COLUMNS.map(|name| table.column(name).unwrap_or(0));
     let [ready, due, needs, priority] = column_indices;
@@ -154,44 +124,46 @@ pub fn read(bytes: &[u8]) -> Result<Vec<Arrival>, ArrivalsError> {
     let mut arrivals = Vec::new();
     for row in table.rows() {
         if arrivals.len() >= ARRIVALS_MAX {
-            return Err(ArrivalsError::Count("more"));
+            return Err(InputError::Count("more arrivals", ARRIVALS_MAX));
         }
-        let invalid_cell = |column, reason: &str| ArrivalsError::Cell {
-            place: row.cell_location(column),
-            why: reason.to_owned(),
-        };
-        let read_seconds_as_ms = |column: usize| -> Result<Option<u64>, ArrivalsError> {
-            if row.text(column).trim().is_empty() {
-                return Ok(None);
-            }
-            let value = row.number(column).ok();
-            let value = value.filter(|value| (0.0..1e12).contains(value));
-            let value = value.ok_or_else(|| invalid_cell(column, "is not a valid number of seconds"))?;
-            Ok(Some((value * 1_000.0).round() as u64))
-        };
-        let words = row.text(needs).split_whitespace();
-        let modalities = words.map(str::parse::<Modality>).collect::<Result<Vec<_>, _>>();
         let parsed_priority = match row.text(priority).trim() {
             "" => Some(0),
             text => text.parse().ok(),
         };
         arrivals.push(Arrival {
-            ready_ms: read_seconds_as_ms(ready)?.ok_or_else(|| invalid_cell(ready, "is required"))?,
-            due_ms: read_seconds_as_ms(due)?,
-            needs: modalities
-                .map_err(|error| invalid_cell(needs, &format!("is not a list of detectors: {}", error.why)))?,
-            priority: parsed_priority.ok_or_else(|| invalid_cell(priority, "is not a priority from 0 to 255"))?,
+            ready_ms: read_seconds_as_ms(&row, ready)?.ok_or_else(|| invalid_cell(&row, ready, "is required"))?,
+            due_ms: read_seconds_as_ms(&row, due)?,
+            needs: read_modalities(&row, needs)?,
+            priority: parsed_priority.ok_or_else(|| invalid_cell(&row, priority, "is not a priority from 0 to 255"))?,
             effort: sample_duration_factor(&mut rng),
         });
     }
     if arrivals.is_empty() {
-        return Err(ArrivalsError::Count("no"));
+        return Err(InputError::Count("no arrivals", ARRIVALS_MAX));
     }
     arrivals.sort_by_key(|arrival| arrival.ready_ms);
-    let first_ready_ms = arrivals.first().map_or(0, |arrival| arrival.ready_ms);
-    for arrival in &mut arrivals {
-        arrival.ready_ms -= first_ready_ms;
-        arrival.due_ms = arrival.due_ms.map(|due| due.saturating_sub(first_ready_ms));
-    }
     Ok(arrivals)
+}
+
+pub(super) fn invalid_cell(row: &Row<'_>, column: usize, reason: &str) -> InputError {
+    InputError::Cell {
+        place: row.cell_location(column),
+        why: reason.to_owned(),
+    }
+}
+
+/// Returns `None` for an empty cell.
+pub(super) fn read_seconds_as_ms(row: &Row<'_>, column: usize) -> Result<Option<u64>, InputError> {
+    if row.text(column).trim().is_empty() {
+        return Ok(None);
+    }
+    let value = row.number(column).ok().filter(|value| (0.0..1e12).contains(value));
+    let value = value.ok_or_else(|| invalid_cell(row, column, "is not a valid number of seconds"))?;
+    Ok(Some((value * 1_000.0).round() as u64))
+}
+
+pub(super) fn read_modalities(row: &Row<'_>, column: usize) -> Result<Vec<Modality>, InputError> {
+    let words = row.text(column).split_whitespace();
+    let modalities = words.map(str::parse::<Modality>).collect::<Result<Vec<_>, _>>();
+    modalities.map_err(|error| invalid_cell(row, column, &format!("is not a list of detectors: {}", error.why)))
 }

@@ -1,18 +1,20 @@
 //! Strategies for dispatching containers to lanes.
 
-use portcullis_domain::id::{CommandNo, Epoch, InspectionNo, LaneId, Timestamp};
-use portcullis_domain::schedule::{CandidateLane, PlannerConfig, WaitingContainer, plan};
+use portcullis_domain::id::{CommandNo, InspectionNo, Timestamp};
+use portcullis_domain::schedule::{PlannerConfig, WaitingContainer, plan};
 
+use super::arrivals::Arrival;
 use super::port::Simulation;
 
 /// A rule for assigning waiting containers to lanes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DispatchStrategy {
-    /// The cluster's planner. Assigns containers in deadline order to the lane with the earliest expected completion,
-    /// and makes each assignment final as late as possible.
+    /// The cluster's planner.
     Planner,
     /// A lane with a free slot takes the earliest compatible arrival.
     FirstCome,
+    /// A lane with a free slot takes the earliest compatible deadline, even a lost one, or else the earliest arrival.
+    EarliestDeadline,
     /// Each container joins the shortest compatible queue on arrival.
     ShortestQueue,
     /// Like `ShortestQueue`, but compares only two randomly chosen lanes.
@@ -21,13 +23,20 @@ pub enum DispatchStrategy {
 
 impl DispatchStrategy {
     /// All strategies, starting with the cluster's planner.
-    pub(super) const ALL: [Self; 4] = [Self::Planner, Self::FirstCome, Self::ShortestQueue, Self::TwoChoices];
+    pub(super) const ALL: [Self; 5] = [
+        Self::Planner,
+        Self::FirstCome,
+        Self::EarliestDeadline,
+        Self::ShortestQueue,
+        Self::TwoChoices,
+    ];
 
     /// Returns the name used in reports.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Planner => "planner",
             Self::FirstCome => "first come",
+            Self::EarliestDeadline => "earliest deadline",
             Self::ShortestQueue => "shortest queue",
             Self::TwoChoices => "two choices",
         }
@@ -38,7 +47,8 @@ impl DispatchStrategy {
     pub(super) fn dispatch(self, simulation: &mut Simulation<'_>) {
         match self {
             Self::Planner => dispatch_with_planner(simulation),
-            Self::FirstCome => dispatch_first_come(simulation),
+            Self::FirstCome => dispatch_in_order(simulation, |arrival| arrival.ready_ms),
+            Self::EarliestDeadline => dispatch_in_order(simulation, |arrival| arrival.due_ms.unwrap_or(u64::MAX)),
             Self::ShortestQueue | Self::TwoChoices => {
                 for container in simulation.take_waiting() {
                     let candidates = simulation.compatible_lanes(container);
@@ -61,6 +71,10 @@ impl DispatchStrategy {
 }
 
 fn dispatch_with_planner(simulation: &mut Simulation<'_>) {
+    let (now, lanes) = (Timestamp(simulation.now_ms()), simulation.working_lanes());
+    if !lanes.iter().any(|lane| lane.can_call_up(now)) {
+        return;
+    }
     let waiting: Vec<WaitingContainer> = simulation
         .waiting()
         .map(|(number, arrival)| WaitingContainer {
@@ -72,45 +86,18 @@ fn dispatch_with_planner(simulation: &mut Simulation<'_>) {
             needs: arrival.needs.clone(),
         })
         .collect();
-    let lanes: Vec<CandidateLane> = simulation
-        .working_lanes()
-        .map(|(lane, model, free_at_ms, slot_free)| CandidateLane {
-            lane: LaneId(lane as u32),
-            epoch: Epoch(1),
-            // The modalities that the lane supports.
-            can: model.can.clone(),
-            free_at: Timestamp(free_at_ms),
-            pass_s: (model.pass_ms / 1_000) as u32,
-            slot_free,
-            closures: Vec::new(),
-        })
-        .collect();
-    if waiting.is_empty() || !lanes.iter().any(|lane| lane.slot_free) {
-        return;
-    }
-    for assignment in plan(
-        Timestamp(simulation.now_ms()),
-        &waiting,
-        &lanes,
-        &PlannerConfig::default(),
-    ) {
+    for assignment in plan(now, &waiting, &lanes, &PlannerConfig::default()) {
         simulation.call_up(assignment.lane.0 as usize, assignment.inspection.0 as usize);
     }
 }
 
-fn dispatch_first_come(simulation: &mut Simulation<'_>) {
-    let mut free_lanes: Vec<(u64, usize)> = simulation
-        .working_lanes()
-        .filter(|(_, _, _, slot_free)| *slot_free)
-        .map(|(lane, _, free_at_ms, _)| (free_at_ms, lane))
-        .collect();
-    free_lanes.sort_unstable();
-    for (_, lane) in free_lanes {
-        let first = simulation
+/// Gives each lane with a free slot the compatible container with the lowest key.
+fn dispatch_in_order(simulation: &mut Simulation<'_>, key: fn(&Arrival) -> u64) {
+    for lane in simulation.calling_lanes() {
+        let compatible = simulation
             .waiting()
-            .map(|(container, _)| container)
-            .find(|container| simulation.can_scan(lane, *container));
-        if let Some(container) = first {
+            .filter(|(container, _)| simulation.can_scan(lane, *container));
+        if let Some((container, _)) = compatible.min_by_key(|(_, arrival)| key(arrival)) {
             simulation.call_up(lane, container);
         }
     }

@@ -65,10 +65,11 @@ Example:
 Example:
   portcullis evaluate radiation --spectra spectra.csv --seconds 5")]
     Radiation(EvaluateRadiationArgs),
-    /// Compare waiting times under the lane scheduler with those under simpler dispatch rules.
+    /// Compare the lane planner's waits and missed deadlines with simpler rules and a lower bound.
     #[command(after_help = "\
-Example:
-  portcullis evaluate schedule --per-minute 1.2")]
+Examples:
+  portcullis evaluate schedule --per-minute 1.2
+  portcullis evaluate schedule --arrivals day.csv --lane-file lanes.csv --absent 3")]
     Schedule(EvaluateScheduleArgs),
     /// Evaluate watch-list name matching: F1 on labelled pairs, or hit rate and recall by threshold.
     #[command(after_help = "\
@@ -214,6 +215,18 @@ pub struct EvaluateScheduleArgs {
     /// Number of lanes. Half have only X-ray, a quarter add radiation, and a quarter also add NQR.
     #[arg(long, default_value_t = 8, value_parser = clap::value_parser!(u32).range(1..=100))]
     pub lanes: u32,
+    /// Your lanes (CSV) with columns sensors, cycle_s and closed_s.
+    #[arg(long, value_name = "CSV", conflicts_with = "lanes")]
+    pub lane_file: Option<PathBuf>,
+    /// Every pass takes its lane's mean time, no lane fails, and every truck comes.
+    #[arg(long, conflicts_with_all = ["breakdown", "absent"])]
+    pub steady: bool,
+    /// One lane fails once for this long; by default each fails every 8 hours for 20 minutes, on average.
+    #[arg(long, value_name = "MINUTES")]
+    pub breakdown: Option<u16>,
+    /// Share of call-ups to which no truck comes.
+    #[arg(long, value_name = "PERCENT", default_value_t = 0, value_parser = clap::value_parser!(u8).range(0..=50))]
+    pub absent: u8,
     /// Number of runs, each with different random failures and passes; results are pooled.
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=1_000))]
     pub runs: u64,
