@@ -35,7 +35,9 @@ section! {
         pub call_up: Duration as call_up_ms in Millis {
             Integer(60_000, 7_200_000), Value("300000"),
             "Time for a truck to reach its lane after a call-up, in milliseconds of the port's clock. The lane then \
-             calls another. It allows up to six times as long while trucks come late.",
+             calls another, and the container is called again after 5 minutes, doubling up to 320. It keeps its waiting \
+             time three times. Behind an occupied lane, or while trucks come late, a call-up lasts up to six times as \
+             long.",
         }
         /// Idle timeout of streams.
         pub stream_idle: Duration as stream_idle_ms in Millis {

@@ -91,7 +91,7 @@ pub struct LaneLoad {
     pub controller: bool,
     /// The time at which the lane expects to be free, on the port's clock. In the past if the lane is idle.
     pub free_at: Timestamp,
-    /// Moving average of the pass duration, in seconds on the port's clock.
+    /// Mean time between the call-ups of the busy lane, in seconds on the port's clock.
     pub pass_s: u32,
 }
 
