@@ -25,6 +25,10 @@ pub(crate) const WEB_CERTIFICATE: &str = "web.pem";
 pub(crate) const SETTINGS_FILE: &str = "setup.toml";
 pub(crate) const CA_DIRECTORY: &str = "pki";
 pub(crate) const RECOVERY_KEY: &str = "recovery.key";
+/// Takes the place of [`RECOVERY_KEY`].
+pub(crate) const MEMBER_KEY: &str = "member.key";
+/// The public half and the generation of each recovery key that the installation has had.
+pub(crate) const PUBLIC_HALVES: &str = "recovery.pub";
 /// The scanner gateway's signing key. Its state directory has a copy of the same name.
 pub(crate) const GATEWAY_KEY: &str = "gateway.key";
 /// The services' variables, such as an object store's credentials. systemd reads it as root.
@@ -115,7 +119,7 @@ pub(crate) struct Settings {
     /// Whether this machine has used a token, and its node is not a member yet.
     #[serde(default)]
     pub(crate) joining: bool,
-    /// Whether this machine lacks the recovery key and the CA, and so runs only a node.
+    /// Whether this machine lacks the member key and the CA, and so runs only a node.
     #[serde(default)]
     pub(crate) plain: bool,
     #[serde(default)]
@@ -175,6 +179,25 @@ impl Installation {
             .into_iter()
             .chain(option)
             .collect()
+    }
+
+    /// Runs `setup --renew` now, and returns its result in JSON. A change must not be lost with this machine.
+    pub(crate) fn renew_now(&self) -> serde_json::Value {
+        let renewal = std::env::current_exe().and_then(|program| {
+            let mut renewal = std::process::Command::new(program);
+            renewal.args(self.renewal_arguments()).arg("--output=json");
+            renewal.stderr(std::process::Stdio::inherit()).output()
+        });
+        let result = renewal
+            .ok()
+            .and_then(|output| serde_json::from_slice(&output.stdout).ok());
+        result.unwrap_or_default()
+    }
+
+    pub(crate) fn is_full_member(&self) -> bool {
+        [RECOVERY_KEY, MEMBER_KEY]
+            .iter()
+            .any(|name| self.config_path(name).exists())
     }
 
     pub(crate) fn is_system(&self) -> bool {
@@ -258,7 +281,14 @@ impl Installation {
     }
 
     fn set_access(&self, name: &str, path: &Path) -> std::io::Result<()> {
-        let is_roots = [ROOT_IDENTITY.file, RECOVERY_KEY, GATEWAY_KEY, ENVIRONMENT_FILE].contains(&name)
+        let is_roots = [
+            ROOT_IDENTITY.file,
+            RECOVERY_KEY,
+            MEMBER_KEY,
+            GATEWAY_KEY,
+            ENVIRONMENT_FILE,
+        ]
+        .contains(&name)
             || Path::new(name).starts_with(CA_DIRECTORY);
         let reader = self.service_user().filter(|_| !is_roots);
         chown(path, None, reader.map(|user| user.group))?;

@@ -20,8 +20,8 @@ pub(crate) const CONFIG_DIR: &str = "/etc/portcullis";
 const PREFIX: &str = "portcullis-node-1.";
 /// The prefix of standby tokens.
 const STANDBY_PREFIX: &str = "portcullis-standby-1.";
-/// The prefix of tokens that have the recovery key.
-const MEMBER_PREFIX: &str = "portcullis-member-1.";
+/// The prefix of tokens for a full member.
+const MEMBER_PREFIX: &str = "portcullis-member-2.";
 const MAX_TOKEN_BYTES: usize = 64 << 10;
 
 /// Timeout for probing each of the other nodes before bootstrapping a new cluster.
@@ -54,19 +54,19 @@ pub(crate) struct Invitation {
     /// Additional sections of the node's configuration, in TOML.
     #[serde(default)]
     pub(crate) shared_config: Option<String>,
-    /// Makes the machine a full member of an installation.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) recovery_key: Option<String>,
+    /// Whether the machine becomes a full member of an installation. `certificate` then works only until it has joined.
+    #[serde(default)]
+    pub(crate) full_member: bool,
 }
 
 impl Invitation {
     /// Encodes the invitation as a token.
     pub(crate) fn encode(&self) -> String {
         let json = serde_json::to_vec(self).unwrap_or_default();
-        let prefix = match (&self.recovery_key, self.standby) {
-            (Some(_), _) => MEMBER_PREFIX,
-            (None, true) => STANDBY_PREFIX,
-            (None, false) => PREFIX,
+        let prefix = match (self.full_member, self.standby) {
+            (true, _) => MEMBER_PREFIX,
+            (false, true) => STANDBY_PREFIX,
+            (false, false) => PREFIX,
         };
         format!("{prefix}{}\n", URL_SAFE_NO_PAD.encode(json))
     }
@@ -90,7 +90,7 @@ impl Invitation {
         let mut prefixes = [PREFIX, STANDBY_PREFIX, MEMBER_PREFIX].into_iter();
         let Some(encoded) = prefixes.find_map(|prefix| token.strip_prefix(prefix)) else {
             bail!(
-                "this is not a token from `portcullis setup --invite` or `pki invite`, which starts with {MEMBER_PREFIX} or {PREFIX}"
+                "this is not a token from `portcullis setup --invite` or `pki invite`, which starts with {MEMBER_PREFIX} or {PREFIX}; create another with this release"
             );
         };
         let json = URL_SAFE_NO_PAD.decode(encoded).ok();
@@ -128,7 +128,7 @@ impl Invitation {
     /// Writes the certificate, revocation list and configuration into `dir`, and returns their paths. For the first
     /// node, also bootstraps the data directory of a new cluster.
     pub(crate) fn install(&self, dir: &Path, data_dir: &Path) -> anyhow::Result<[PathBuf; 3]> {
-        if self.recovery_key.is_some() {
+        if self.full_member {
             bail!("this token is from `portcullis setup --invite`; use it with `portcullis setup --join`");
         }
         if std::fs::read_dir(data_dir).is_ok_and(|mut entries| entries.next().is_some()) {
@@ -206,7 +206,7 @@ mod tests {
             first: false,
             standby: false,
             shared_config: Some("[clock]\ntime_zone = 'Africa/Accra'\n".to_owned()),
-            recovery_key: None,
+            full_member: false,
         }
     }
 

@@ -28,6 +28,7 @@ mod drill;
 mod exercise;
 mod installation;
 mod invitation;
+mod member_keys;
 mod ownership;
 mod personal_data_replication;
 pub mod program;

@@ -13,6 +13,8 @@ pub struct Peer {
     pub proof: Authentication,
     /// Whether the connection is encrypted.
     pub encrypted: bool,
+    /// Whether its certificate names a node of another cluster, and may be forged.
+    pub is_stranger: bool,
 }
 
 impl Peer {

@@ -5,11 +5,12 @@ use std::time::{Duration, SystemTime};
 
 use anyhow::{Context as _, anyhow, ensure};
 use portcullis_domain::access::Name;
-use portcullis_identity::authority::{Authority, CRL_FILE};
+use portcullis_identity::authority::replicas::Lists;
+use portcullis_identity::authority::{Authority, CRL_FILE, ISSUED_FILE};
 use portcullis_identity::web_certificate::WebCertificate;
 use portcullis_identity::{Identity, IdentityFiles};
 
-use super::configuration::node_name;
+use super::configuration::{node_id, node_name};
 use super::network;
 use crate::cli::SetupArgs;
 use crate::installation::{
@@ -134,13 +135,21 @@ pub(super) fn certified_name(installation: &Installation, holder: CertificateHol
 /// Replaces the node's certificate with one for node `id`. The data directory must be empty.
 pub(super) fn issue_for_new_node(installation: &Installation, settings: &Settings, id: u64) -> anyhow::Result<()> {
     let authority = open_ca(installation)?;
-    let pem = issue(&authority, &format!("node/{id}"), &node_hosts(&authority, settings))?;
+    let hosts = node_hosts(&authority, settings);
+    let pem = issue(&authority, &format!("node/{id}"), &hosts, id, "")?;
     installation.write_config(NODE_IDENTITY.file, &pem)
 }
 
-fn issue(authority: &Authority, name: &str, hosts: &[String]) -> anyhow::Result<String> {
+fn issue(authority: &Authority, name: &str, hosts: &[String], member: u64, present: &str) -> anyhow::Result<String> {
     let name = name.parse::<Name>().map_err(|error| anyhow!("{error}"))?;
-    Ok(authority.issue(&name, hosts, LIFETIME)?.pem)
+    Ok(authority.issue_to_member(&name, hosts, LIFETIME, member, present)?.pem)
+}
+
+/// Hands the CA's lists to this machine's node.
+pub(super) fn write_lists(installation: &Installation, lists: &Lists) -> anyhow::Result<()> {
+    let issued = lists.issued.iter().flat_map(|line| [line.as_str(), "\n"]);
+    installation.write_config(ISSUED_FILE, String::from_iter(issued))?;
+    installation.write_config(CRL_FILE, &lists.crl)
 }
 
 fn node_hosts(authority: &Authority, settings: &Settings) -> Vec<String> {
@@ -167,8 +176,8 @@ fn issue_due_at(
 ) -> anyhow::Result<Vec<CertificateHolder>> {
     let authority = open_ca(installation)?;
     let _lock = installation.lock_ca()?;
-    installation.write_config(CRL_FILE, authority.lists()?.crl)?;
-    let mut renewed = Vec::new();
+    write_lists(installation, &authority.lists()?)?;
+    let (member, mut renewed) = (node_id(installation).0, Vec::new());
     for &holder in holders {
         if holder == DOCUMENTS_IDENTITY && settings.document_folder.is_none() {
             continue;
@@ -178,7 +187,10 @@ fn issue_due_at(
             _ => Vec::new(),
         };
         let mut pem = std::fs::read_to_string(installation.config_path(holder.file)).unwrap_or_default();
-        if !pem.ends_with(authority.certificate()) || !is_current(installation, holder, holder.file, &hosts, now) {
+        if !pem.ends_with(authority.certificate())
+            || !authority.is_held_by(&pem, member)?
+            || !is_current(installation, holder, holder.file, &hosts, now)
+        {
             ensure!(
                 holder != NODE_IDENTITY
                     || settings.peers.is_empty()
@@ -187,7 +199,8 @@ fn issue_due_at(
                  `portcullis setup --invite`",
                 node_name(installation)
             );
-            pem = issue(&authority, &certified_name(installation, holder), &hosts)?;
+            pem = issue(&authority, &certified_name(installation, holder), &hosts, member, &pem)?;
+            write_lists(installation, &authority.lists()?)?;
             renewed.push(holder);
         }
         installation.write_config(holder.file, &pem)?;
@@ -269,7 +282,7 @@ mod tests {
         assert_eq!(due(&settings, 0), [NODE_IDENTITY]);
 
         issue_for_new_node(installation, &settings, 4).unwrap();
-        assert!(due(&settings, 0).is_empty());
+        assert_eq!(due(&settings, 0), HOLDERS[1..], "they now belong to node 4");
         assert_eq!(due(&settings, 61), HOLDERS);
         assert_eq!(node_name(installation), "node/4");
 

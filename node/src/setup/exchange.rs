@@ -8,10 +8,14 @@ use std::time::Duration;
 use anyhow::{Context as _, anyhow, bail, ensure};
 use portcullis_client::identity::{Credentials, connect_as, set_credentials};
 use portcullis_domain::access::{Name, NameKind};
+use portcullis_domain::outcome::RefusalReason;
+use portcullis_domain::version::Version;
 use portcullis_identity::authority::{Authority, replace_secret};
-use portcullis_identity::recovery_key::{RecoveryKey, WRAPPING_KEY_FILE};
+use portcullis_identity::recovery_key::WRAPPING_KEY_FILE;
 use portcullis_identity::{Identity, IdentityFiles};
 use portcullis_proto::v1;
+use portcullis_server::access::methods::invited_node;
+use portcullis_wire::status::WriteFailure;
 use serde::{Deserialize, Serialize};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
@@ -22,16 +26,21 @@ use super::merge::{Baseline, baseline, merge};
 use super::stored::{CA_CERTIFICATE, CA_KEY, Files, Renewal, Stored};
 use super::{gateway_key, shared_files};
 use crate::client::Cluster;
-use crate::installation::{ENVIRONMENT_FILE, GATEWAY_KEY, Installation, NODE_IDENTITY, ROOT_IDENTITY, Settings};
+use crate::installation::{
+    ENVIRONMENT_FILE, GATEWAY_KEY, Installation, NODE_IDENTITY, PUBLIC_HALVES, ROOT_IDENTITY, Settings,
+};
+use crate::member_keys::MemberKeys;
 use crate::output::print_stderr;
 
 const STATE_FILE: &str = ".exchange.json";
 /// Exists from an exchange that changes this machine's files until the gateways and the worker have restarted.
 pub(super) const RESTART_MARKER: &str = ".restart-pending";
+/// What a plain member sends in place of a key once it uses its new certificate. Its earlier keys are then revoked.
+pub(super) const INSTALLED: &[u8] = b"installed";
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 const CALL_TIMEOUT: Duration = Duration::from_secs(15);
 /// Attempts to store a change while other members store theirs.
-const ATTEMPTS: usize = 5;
+pub(super) const ATTEMPTS: usize = 5;
 
 /// The result of this machine's last exchange.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -107,7 +116,30 @@ pub(super) async fn fetch(cluster: &Cluster) -> anyhow::Result<v1::GetInstallati
     response.map_err(|failure| anyhow!("{failure}"))
 }
 
-/// Fetches with the node's certificate. That is how a machine learns that another member has revoked root's.
+/// Replaces the stored installation. Returns `false` if it is no longer the one of `remote`.
+pub(super) async fn store(
+    cluster: &Cluster,
+    remote: &v1::GetInstallationResponse,
+    content: Vec<u8>,
+) -> anyhow::Result<bool> {
+    let request = v1::PutInstallationRequest {
+        context: request_context(ROOT_IDENTITY.name),
+        expected_version: remote.version,
+        content: content.into(),
+    };
+    match Box::pin(cluster.call(&request)).await {
+        Err(failure) if failure.reason.as_deref() == Some("INSTALLATION_CHANGED") => Ok(false),
+        result => result.map(|_| true).map_err(|failure| anyhow!("{failure}")),
+    }
+}
+
+/// Returns whether no member of 0.7.0 can be left.
+async fn is_upgraded(cluster: &Cluster) -> anyhow::Result<bool> {
+    let status = Box::pin(cluster.call(&v1::GetStatusRequest {})).await;
+    Ok(status.map_err(|failure| anyhow!("{failure}"))?.cluster_version >= Version::V8.number())
+}
+
+/// Fetches with the node's certificate. That is how a machine learns that root's is revoked, or its node removed.
 async fn fetch_as_node(
     installation: &Installation,
     settings: &Settings,
@@ -115,12 +147,16 @@ async fn fetch_as_node(
     let files = IdentityFiles::from_bundle(installation.config_path(NODE_IDENTITY.file));
     let endpoint = tonic::transport::Endpoint::from_shared(format!("http://{}", settings.listen))?;
     let channel = Box::pin(connect_as(&endpoint, Identity::read(files, Vec::new())?)).await?;
-    Ok(Box::pin(portcullis_client::call::call(
-        &channel,
-        &v1::GetInstallationRequest {},
-        CALL_TIMEOUT,
-    ))
-    .await?)
+    let call = portcullis_client::call::call(&channel, &v1::GetInstallationRequest {}, CALL_TIMEOUT);
+    let response = Box::pin(call).await;
+    if let Some(WriteFailure::Refused { reason, .. }) = response.as_ref().err().map(WriteFailure::from_status)
+        && reason == RefusalReason::NodeRemoved.as_str()
+    {
+        let mut state = State::load(installation);
+        state.excluded = Some(node_id(installation).0);
+        state.save(installation)?;
+    }
+    Ok(response?)
 }
 
 pub(super) fn request_context(principal: &str) -> Option<v1::RequestContext> {
@@ -142,20 +178,22 @@ pub(super) fn peers(remote: &v1::GetInstallationResponse, own_id: u64) -> Vec<St
     peers.map(|member| member.address.clone()).collect()
 }
 
-/// Stores a full member's changes in the cluster, and applies those of the other members.
+/// Stores a full member's changes in the cluster, and applies those of the other members. `invited` is a node with
+/// the certificate of its token. Returns the cluster's response, with the content that it has now.
 pub(super) async fn exchange(
     installation: &Installation,
     settings: &Settings,
-    key: &RecoveryKey,
+    keys: &MemberKeys,
+    invited: Option<(u64, &str)>,
 ) -> anyhow::Result<v1::GetInstallationResponse> {
     for _ in 0..ATTEMPTS {
         let cluster = connect(&installation.config_path(ROOT_IDENTITY.file), &settings.endpoints()).await?;
-        let (remote, is_root_accepted) = match fetch(&cluster).await {
+        let (mut remote, is_root_accepted) = match fetch(&cluster).await {
             Ok(remote) => (remote, true),
             Err(error) => (fetch_as_node(installation, settings).await.map_err(|_| error)?, false),
         };
         let mut state = State::load(installation);
-        let current = read_remote(installation, &remote, key)?;
+        let current = read_remote(installation, &remote, keys)?;
         let mut next = merge_certificates(installation, &remote, &current, &mut state)?;
         if !is_root_accepted {
             ensure_member(installation)?;
@@ -175,23 +213,25 @@ pub(super) async fn exchange(
             next.references.extend(references.iter().cloned());
             next.files = merge(&state.baseline, own, next.files)?;
             // A member that has lost one of these gets it back, instead of taking it from all others.
-            for name in [CA_CERTIFICATE, CA_KEY, GATEWAY_KEY, WRAPPING_KEY_FILE] {
+            for name in [CA_CERTIFICATE, CA_KEY, GATEWAY_KEY, WRAPPING_KEY_FILE, PUBLIC_HALVES] {
                 if let Some(content) = current.files.get(name) {
                     next.files.entry(name.to_owned()).or_insert_with(|| content.clone());
                 }
             }
         }
+        if !next.needs_recovery_key() || keys.recovery.is_none() || is_upgraded(&cluster).await? {
+            next.use_member_key(keys)?;
+        }
+        if let Some((node, certificate)) = invited {
+            next.invite(node, certificate, keys)?;
+        }
         if next != current && !next.files.is_empty() {
             next.generation = next.generation.max(state.generation) + 1;
-            let request = v1::PutInstallationRequest {
-                context: request_context(ROOT_IDENTITY.name),
-                expected_version: remote.version,
-                content: next.encode(key)?.into(),
-            };
-            match Box::pin(cluster.call(&request)).await {
-                Err(failure) if failure.reason.as_deref() == Some("INSTALLATION_CHANGED") => continue,
-                result => drop(result.map_err(|failure| anyhow!("{failure}"))?),
+            let content = next.encode(keys)?;
+            if !store(&cluster, &remote, content.clone()).await? {
+                continue;
             }
+            remote.content = content.into();
         }
         receive(installation, &valid_files?.0, &next, state)?;
         return Ok(remote);
@@ -212,12 +252,12 @@ fn collect_valid(installation: &Installation, last: &Baseline) -> anyhow::Result
 fn read_remote(
     installation: &Installation,
     remote: &v1::GetInstallationResponse,
-    key: &RecoveryKey,
+    keys: &MemberKeys,
 ) -> anyhow::Result<Stored> {
     if remote.version == 0 || remote.lost {
         return Ok(Stored::default());
     }
-    if let Some(stored) = Stored::decode(&remote.content, key)? {
+    if let Some(stored) = Stored::decode(&remote.content, keys)? {
         return Ok(stored);
     }
     ensure!(
@@ -263,10 +303,25 @@ fn merge_certificates(
             ));
         }
     }
+    let removed = remote.members.iter().filter(|member| member.removed);
+    authority.revoke_held_by(&removed.map(|member| member.id).collect())?;
+    let has_joined = |node: u64| remote.members.iter().any(|member| member.id == node);
+    for record in authority.records()?.iter().filter(|record| !record.revoked) {
+        if invited_node(&record.name).is_some_and(|node| has_joined(node.0)) {
+            authority.revoke(&record.name.parse().map_err(|error| anyhow!("{error}"))?)?;
+        }
+    }
     let mut next = current.clone();
+    next.invitations.retain(|node, _| !has_joined(*node));
     next.renewals
         .retain(|node, _| remote.requests.iter().any(|request| request.node == *node));
     for request in &remote.requests {
+        if request.public_key == INSTALLED {
+            if let Some(renewal) = next.renewals.remove(&request.node) {
+                authority.revoke_other_keys(&renewal.chain)?;
+            }
+            continue;
+        }
         let public_key = hex::encode(&request.public_key);
         let is_answered = |renewal: &Renewal| renewal.public_key == public_key;
         if state.revoked_nodes.contains(&request.node) || next.renewals.get(&request.node).is_some_and(is_answered) {

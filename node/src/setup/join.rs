@@ -3,21 +3,26 @@
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context as _, ensure};
-use portcullis_identity::authority::{CRL_FILE, write_secret};
+use anyhow::{Context as _, anyhow, bail, ensure};
+use portcullis_domain::id::NodeId;
+use portcullis_identity::authority::replicas::load_or_create_key;
+use portcullis_identity::authority::write_secret;
 use portcullis_identity::recovery_key::RecoveryKey;
 use portcullis_proto::v1;
+use portcullis_server::access::methods::invitation_name;
 use serde_json::json;
 use toml::Value;
 
-use super::certificates::{self, LIFETIME};
+use super::certificates::{self, HOLDERS, LIFETIME};
 use super::configuration::{self, node_id};
 use super::exchange::{self, node_name};
 use super::stored::Stored;
-use super::{network, newcomer, recovery_key, rejoin};
+use super::{network, newcomer, recovery_key, rejoin, renewal};
 use crate::cli::{GlobalOptions, SetupArgs, print_document};
+use crate::client::Cluster;
 use crate::installation::{Installation, NODE_CONFIG, NODE_IDENTITY, Settings};
 use crate::invitation::{Invitation, parse_listen_address};
+use crate::member_keys::MemberKeys;
 use crate::output::print_stderr;
 
 /// Writes the token of a new full member, after retiring the member that it replaces.
@@ -30,15 +35,13 @@ pub(super) async fn invite(
     let listen = parse_listen_address(address).context("--invite")?;
     let host = network::parse_host(&listen.ip().to_string()).context("--invite")?;
     let settings = installation.load_settings()?.filter(|settings| settings.provisioned);
-    let (settings, key) = settings.zip(recovery_key::load(installation)?).context(
-        "--invite: this machine has no recovery key; use a member that has, or run `portcullis setup` here first",
+    let (settings, keys) = settings.zip(MemberKeys::load(installation)?).context(
+        "--invite: this machine is not a full member; use one that is, or run `portcullis setup` here first",
     )?;
     let _locks = (installation.lock_settings()?, installation.lock_renewal()?);
-    let exchange = async || {
-        let exchanged = Box::pin(exchange::exchange(installation, &settings, &key)).await;
-        exchanged.context("--invite: the installation could not be stored in the cluster")
-    };
-    let remote = exchange().await?;
+    let context = "--invite: the installation could not be stored in the cluster";
+    let remote = Box::pin(exchange::exchange(installation, &settings, &keys, None)).await;
+    let remote = remote.context(context)?;
     let authority = certificates::open_ca(installation)?;
     ensure!(
         authority.permits(&host),
@@ -58,12 +61,25 @@ pub(super) async fn invite(
         let _ = authority.revoke(&node_name(id)?);
     }
     let node = rejoin::unused_id(&authority, remote.members.iter().map(|member| member.id))?;
-    let certificate = authority.issue(&node_name(node)?, &[host], LIFETIME)?.pem;
-    let remote = exchange().await?;
+    let name = invitation_name(NodeId(node))
+        .parse()
+        .map_err(|error| anyhow!("{error}"))?;
+    let certificate = authority.issue(&name, &[], LIFETIME)?.pem;
+    let remote = Box::pin(exchange::exchange(
+        installation,
+        &settings,
+        &keys,
+        Some((node, &certificate)),
+    ))
+    .await;
+    let remote = remote.context(context)?;
+    let mut join = exchange::peers(&remote, node);
+    // Members of 0.7.0 refuse the token.
+    join.sort_by_key(|address| *address != settings.listen.to_string());
     let invitation = Invitation {
         node,
         listen,
-        join: exchange::peers(&remote, node),
+        join,
         certificate,
         revoked: authority.lists()?.crl,
         zone: None,
@@ -71,7 +87,7 @@ pub(super) async fn invite(
         first: false,
         standby: false,
         shared_config: None,
-        recovery_key: Some(key.to_string()),
+        full_member: true,
     };
     let file = PathBuf::from(format!("node-{node}.token"));
     write_secret(&file, &invitation.encode())?;
@@ -79,10 +95,14 @@ pub(super) async fn invite(
         global,
         || json!({ "node": node, "file": file, "replaces": replaced }),
         |_| {
-            let retired = replaced.map_or_else(String::new, |id| format!("Node {id} is removed and revoked.\n"));
+            let retired = replaced.map_or_else(String::new, |id| {
+                format!(
+                    "Node {id} is removed and locked out. If it was stolen, run `portcullis cluster replace-secrets`.\n"
+                )
+            });
             format!(
                 "{retired}Mount the shared folders on {}, copy {1} there, and run: portcullis setup --join {1}\n\
-                 Then delete both copies, because the token contains the recovery key.",
+                 Keep the token secret until then. It works once.",
                 listen.ip(),
                 file.display()
             )
@@ -130,23 +150,27 @@ pub(super) async fn join(installation: &Installation, args: &SetupArgs, token: &
         "the token is for {}, which is not an address of this machine; create another with the right one",
         listen.ip()
     );
-    let key = match (&args.recovery_key, &invitation.recovery_key) {
-        (Some(file), _) => Some(recovery_key::read(file)?),
-        (None, text) => text.as_deref().map(recovery_key::parse).transpose()?,
-    };
     let scratch = tempfile::tempdir()?;
     let identity = scratch.path().join(NODE_IDENTITY.file);
     write_secret(&identity, &invitation.certificate)?;
-    let (remote, stored) = Box::pin(fetch(&identity, &invitation.join, key.as_ref())).await?;
-    ensure!(
-        remote.members.iter().all(|member| member.id != invitation.node),
-        "node {} has already joined, and a token works once; create another",
+    let cluster = exchange::connect(&identity, &invitation.join).await?;
+    let used = format!(
+        "a token works once; if node {} has already joined, create another",
         invitation.node
     );
+    let remote = Box::pin(fetch(&cluster)).await.with_context(|| used.clone())?;
+    ensure!(remote.members.iter().all(|member| member.id != invitation.node), used);
+    let key = match invitation.full_member {
+        true => {
+            let key = Stored::decode_public(&remote.content)?.invited_key(invitation.node, &invitation.certificate);
+            Some(key.context("the cluster no longer has this invitation; create another token")?)
+        }
+        false => args.recovery_key.as_deref().map(recovery_key::read).transpose()?,
+    };
+    let (stored, member_keys) = newcomer::decode(&remote.content, key.as_ref())?;
 
-    newcomer::receive(installation, &stored, key.as_ref())?;
-    installation.write_config(NODE_IDENTITY.file, &invitation.certificate)?;
-    installation.write_config(CRL_FILE, &stored.lists.crl)?;
+    newcomer::receive(installation, &stored, member_keys.as_ref())?;
+    certificates::write_lists(installation, &stored.lists)?;
     let keys = vec![
         ("node.zone", invitation.zone.map(Value::from)),
         ("cluster.standby", invitation.standby.then_some(Value::from(true))),
@@ -157,9 +181,54 @@ pub(super) async fn join(installation: &Installation, args: &SetupArgs, token: &
         joining: true,
         ..newcomer::settings(installation, &stored, listen, key.is_some())?
     };
+    match member_keys.filter(|_| invitation.full_member) {
+        Some(keys) => {
+            Box::pin(create_certificates(
+                installation,
+                &settings,
+                invitation.node,
+                &cluster,
+                &keys,
+            ))
+            .await?
+        }
+        None => {
+            installation.write_config(NODE_IDENTITY.file, &invitation.certificate)?;
+            // The next renewals replace the token's key with this one.
+            load_or_create_key(&installation.config_path(renewal::NEXT_KEY))?;
+        }
+    }
     newcomer::finish(installation, &stored, &settings)?;
     print_stderr(format!("Joining as node {}.", invitation.node));
     Ok(())
+}
+
+/// Gives a new full member keys of its own, and adds their certificates to the cluster's list in the token's name.
+async fn create_certificates(
+    installation: &Installation,
+    settings: &Settings,
+    node: u64,
+    cluster: &Cluster,
+    keys: &MemberKeys,
+) -> anyhow::Result<()> {
+    // Keys from an earlier membership may have been copied.
+    for holder in HOLDERS {
+        let _ = std::fs::remove_file(installation.config_path(holder.file));
+    }
+    certificates::issue_for_new_node(installation, settings, node)?;
+    certificates::issue_due(installation, settings, &HOLDERS)?;
+    let issued = certificates::open_ca(installation)?.lists()?.issued;
+    for _ in 0..exchange::ATTEMPTS {
+        let remote = Box::pin(fetch(cluster)).await?;
+        let mut stored =
+            Stored::decode(&remote.content, keys)?.context("the installation was replaced; run this again")?;
+        stored.lists.issued.extend(issued.iter().cloned());
+        stored.generation += 1;
+        if exchange::store(cluster, &remote, stored.encode(keys)?).await? {
+            return Ok(());
+        }
+    }
+    bail!("other members keep changing the installation; run this again")
 }
 
 /// Makes a running node a member of its cluster's installation: a full one with `key`, and otherwise a plain one.
@@ -177,8 +246,9 @@ pub(super) async fn adopt(installation: &Installation, key: Option<&RecoveryKey>
             .collect(),
     };
     let identity = installation.config_path(NODE_IDENTITY.file);
-    let (remote, stored) = Box::pin(fetch(&identity, &endpoints, key)).await?;
-    newcomer::receive(installation, &stored, key)?;
+    let remote = Box::pin(fetch(&exchange::connect(&identity, &endpoints).await?)).await?;
+    let (stored, keys) = newcomer::decode(&remote.content, key)?;
+    newcomer::receive(installation, &stored, keys.as_ref())?;
     let mut settings = newcomer::settings(installation, &stored, config.node.listen, key.is_some())?;
     settings.peers = exchange::peers(&remote, node_id(installation).0);
     if let Some(saved) = saved {
@@ -187,16 +257,11 @@ pub(super) async fn adopt(installation: &Installation, key: Option<&RecoveryKey>
     newcomer::finish(installation, &stored, &settings)
 }
 
-async fn fetch(
-    identity: &Path,
-    endpoints: &[String],
-    key: Option<&RecoveryKey>,
-) -> anyhow::Result<(v1::GetInstallationResponse, Stored)> {
-    let remote = exchange::fetch(&exchange::connect(identity, endpoints).await?).await?;
+async fn fetch(cluster: &Cluster) -> anyhow::Result<v1::GetInstallationResponse> {
+    let remote = exchange::fetch(cluster).await?;
     ensure!(
         !remote.content.is_empty(),
         "the cluster stores no installation; run `portcullis setup` on its first machine, or use `portcullis node setup`"
     );
-    let stored = newcomer::decode(&remote.content, key)?;
-    Ok((remote, stored))
+    Ok(remote)
 }

@@ -9,8 +9,9 @@ use toml::Value;
 use super::configuration::{self, create_directory, read_config};
 use super::exchange::State;
 use super::stored::{CA_KEY, Stored};
-use super::{certificates, recovery_key, shared_files};
+use super::{certificates, shared_files};
 use crate::installation::{ENVIRONMENT_FILE, Installation, NODE_CONFIG, SETTINGS_FILE, Settings};
+use crate::member_keys::MemberKeys;
 
 /// Fails if the machine has a node's data, or a node that setup did not configure.
 pub(super) fn check_unused(installation: &Installation) -> anyhow::Result<()> {
@@ -28,16 +29,18 @@ pub(super) fn check_unused(installation: &Installation) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Reads a stored installation: all of it with `key`, and otherwise its public part.
-pub(super) fn decode(content: &[u8], key: Option<&RecoveryKey>) -> anyhow::Result<Stored> {
-    match key {
-        Some(key) => Stored::decode(content, key)?.context("the recovery key belongs to another installation"),
-        None => Stored::decode_public(content),
-    }
+/// Reads a stored installation: all of it with `key`, and otherwise its public part. Also returns the keys to keep.
+pub(super) fn decode(content: &[u8], key: Option<&RecoveryKey>) -> anyhow::Result<(Stored, Option<MemberKeys>)> {
+    let public = Stored::decode_public(content)?;
+    let Some(keys) = key.map(|key| public.keys_from(key)) else {
+        return Ok((public, None));
+    };
+    let stored = Stored::decode(content, &keys)?.context("the recovery key belongs to another installation")?;
+    Ok((stored, Some(keys)))
 }
 
 /// Writes all files except the settings, whose presence marks the machine as set up.
-pub(super) fn receive(installation: &Installation, stored: &Stored, key: Option<&RecoveryKey>) -> anyhow::Result<()> {
+pub(super) fn receive(installation: &Installation, stored: &Stored, keys: Option<&MemberKeys>) -> anyhow::Result<()> {
     let own_ca = std::fs::read(installation.config_path(CA_KEY)).ok();
     ensure!(
         own_ca.is_none() || own_ca.as_ref() == stored.files.get(CA_KEY),
@@ -46,7 +49,7 @@ pub(super) fn receive(installation: &Installation, stored: &Stored, key: Option<
     );
     let mut files = stored.files.clone();
     files.remove(SETTINGS_FILE);
-    files.retain(|name, _| key.is_some() || !name.starts_with("pki/"));
+    files.retain(|name, _| keys.is_some() || !name.starts_with("pki/"));
     create_directory(&installation.config_dir, 0o755)?;
     let environment = installation.config_path(ENVIRONMENT_FILE);
     if let (Ok(own), Some(shared)) = (std::fs::read(&environment), files.get(ENVIRONMENT_FILE))
@@ -56,9 +59,9 @@ pub(super) fn receive(installation: &Installation, stored: &Stored, key: Option<
         std::fs::rename(&environment, &kept).with_context(|| format!("creating {}", kept.display()))?;
     }
     shared_files::apply(installation, &files, &stored.references)?;
-    if let Some(key) = key {
+    if let Some(keys) = keys {
         certificates::open_ca(installation)?.merge(&stored.lists)?;
-        recovery_key::save(installation, key)?;
+        keys.save(installation)?;
     }
     Ok(())
 }

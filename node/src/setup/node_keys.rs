@@ -1,12 +1,12 @@
 //! Creates the keys with which nodes encrypt the log's signing key and backups, and hands them to this machine's node.
 
 use portcullis_identity::authority::replace_secret;
-use portcullis_identity::backup_key::{BACKUP_KEY_FILE, BackupKey};
+use portcullis_identity::backup_key::BACKUP_KEY_FILE;
 use portcullis_identity::recovery_key::{RecoveryKey, WRAPPING_KEY_FILE};
 
 use super::configuration::{chown_to_service_user, data_directory, has_data};
-use super::recovery_key;
 use crate::installation::Installation;
+use crate::member_keys::public_halves;
 
 pub(super) fn create_wrapping_key(installation: &Installation) -> anyhow::Result<()> {
     match installation.config_path(WRAPPING_KEY_FILE).exists() {
@@ -22,21 +22,21 @@ pub(super) fn install(installation: &Installation) -> anyhow::Result<()> {
     {
         replace_secret(&data_directory(installation)?.join(WRAPPING_KEY_FILE), &key)?;
     }
-    install_backup_key(installation)
+    // A replacement reaches the node only after an exchange, so that a restore finds the installation for it.
+    match public_halves(installation).len() == 1 || !data_directory(installation)?.join(BACKUP_KEY_FILE).exists() {
+        true => install_backup_key(installation),
+        false => Ok(()),
+    }
 }
 
-/// Gives a full member's node the backup key of the recovery key, unless it has it.
+/// Gives a full member's node the public half of the current recovery key, unless it has it.
 pub(super) fn install_backup_key(installation: &Installation) -> anyhow::Result<()> {
-    let Some(recovery_key) = recovery_key::load(installation)? else {
+    let Some(current) = public_halves(installation).pop() else {
         return Ok(());
     };
-    if !has_data(installation)? {
-        return Ok(());
-    }
     let data = data_directory(installation)?;
-    let present = BackupKey::load(&data).ok().flatten();
-    if !present.as_ref().is_some_and(|key| key.belongs_to(&recovery_key)) {
-        BackupKey::derive(&recovery_key, present.as_ref()).save(&data)?;
+    if has_data(installation)? && current.add_to(&data)? {
+        chown_to_service_user(installation, &data.join(BACKUP_KEY_FILE))?;
     }
-    chown_to_service_user(installation, &data.join(BACKUP_KEY_FILE))
+    Ok(())
 }

@@ -8,11 +8,13 @@ use anyhow::{Context as _, anyhow, ensure};
 use portcullis_domain::access::Name;
 use portcullis_domain::outcome::RefusalReason;
 use portcullis_identity::authority::Authority;
+use portcullis_server::access::methods::invited_node;
 use serde_json::Value;
 
 use super::commands::RootShell;
-use super::{certificates, configuration, provision};
+use super::{certificates, configuration, exchange, provision};
 use crate::installation::{Installation, Settings};
+use crate::member_keys::MemberKeys;
 use crate::output::print_stderr;
 
 /// A node that has just stopped still counts as up for a few seconds.
@@ -38,7 +40,8 @@ pub(super) async fn begin(
     let status = status.with_context(|| {
         format!(
             "--rejoin: no quorum responds at {}; start those nodes. If the quorum is lost for good, run \
-             `portcullis cluster recover` on a surviving node first, or else restore a backup",
+             `portcullis cluster recover` on a surviving node first, or else restore a backup. After a removal, a recovery \
+             or a restore, this machine needs a token from `portcullis setup --invite`",
             settings.peers.join(", ")
         )
     })?;
@@ -49,11 +52,16 @@ pub(super) async fn begin(
     let old_id = settings
         .replaces
         .unwrap_or_else(|| configuration::node_id(installation).0);
-    let retired = Box::pin(retire(installation, settings, old_id, settings.listen)).await;
-    retired.context("--rejoin")?;
     settings.replaces = Some(old_id);
     installation.save_settings(settings)?;
+    // The removal ends the former node's certificates, so the cluster must first list them under the new id.
     certificates::issue_for_new_node(installation, settings, new_id)?;
+    certificates::issue_due(installation, settings, &certificates::HOLDERS)?;
+    let keys = MemberKeys::load(installation)?.context("--rejoin: this machine is not a full member; use --join")?;
+    let exchanged = Box::pin(exchange::exchange(installation, settings, &keys, None)).await;
+    exchanged.context("--rejoin: the cluster has not stored this machine's certificates")?;
+    let retired = Box::pin(retire(installation, settings, old_id, settings.listen)).await;
+    retired.context("--rejoin")?;
     print_stderr(format!("Joining as node {new_id}, in place of node {old_id}."));
     Ok(())
 }
@@ -63,7 +71,8 @@ pub(super) fn unused_id(authority: &Authority, members: impl Iterator<Item = u64
     let records = authority.records()?;
     let certified = records
         .iter()
-        .filter_map(|record| Some(record.name.parse::<Name>().ok()?.node()?.0));
+        .filter_map(|record| record.name.parse::<Name>().ok()?.node().or(invited_node(&record.name)))
+        .map(|node| node.0);
     Ok(certified.chain(members).max().unwrap_or(1).saturating_add(1))
 }
 

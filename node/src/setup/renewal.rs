@@ -3,7 +3,6 @@
 use std::time::{Duration, SystemTime};
 
 use anyhow::{Context as _, anyhow, ensure};
-use portcullis_identity::authority::CRL_FILE;
 use portcullis_identity::authority::replicas::load_or_create_key;
 use portcullis_proto::v1;
 use serde_json::{Value, json};
@@ -15,14 +14,16 @@ use super::foreground::Children;
 use super::stored::{CA_CERTIFICATE, Stored};
 use super::{commands, node_keys, recovery_key, shared_files, systemd};
 use crate::cli::{GlobalOptions, print_document};
+use crate::client::Cluster;
 use crate::installation::{Installation, NODE_CONFIG, NODE_IDENTITY, ROOT_IDENTITY, Settings};
+use crate::member_keys::MemberKeys;
 use crate::output::print_stderr;
 
 /// Kept short, because a suspended machine may wake up with expired certificates.
 const INTERVAL: Duration = Duration::from_secs(60);
 const UPDATE_POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// A plain member's next private key, while it waits for the certificate.
-const NEXT_KEY: &str = ".node-next.key";
+pub(super) const NEXT_KEY: &str = ".node-next.key";
 const NEXT_CERTIFICATE: &str = ".node-next.pem";
 
 pub(super) async fn run(global: &GlobalOptions, installation: &Installation) -> anyhow::Result<()> {
@@ -53,10 +54,13 @@ pub(super) async fn run(global: &GlobalOptions, installation: &Installation) -> 
         systemd::restart_clients(installation, &settings)?;
         std::fs::remove_file(marker)?;
     }
-    let is_stored = exchanged?.is_some();
+    let stored = exchanged?.map(|remote| Stored::decode_public(&remote.content));
+    let needs_recovery_key = stored
+        .as_ref()
+        .map(|stored| stored.as_ref().is_ok_and(Stored::needs_recovery_key));
     print_document(
         global,
-        || json!({ "renewed": renewed, "stored": is_stored }),
+        || json!({ "renewed": renewed, "stored": stored.is_some(), "needs_recovery_key": needs_recovery_key }),
         |_| format!("Certificates renewed: {}", renewed.len()),
     )
 }
@@ -74,14 +78,12 @@ async fn renew_full(
     may_exchange: bool,
     renewed: &mut Vec<String>,
 ) -> anyhow::Result<Option<v1::GetInstallationResponse>> {
-    let key = recovery_key::load(installation)?.filter(|_| may_exchange && settings.provisioned);
-    if key.is_some()
-        && let Err(error) = node_keys::install_backup_key(installation)
-    {
-        print_stderr(format!("The node has no backup key; run `portcullis setup`: {error:#}"));
+    let keys = MemberKeys::load(installation)?.filter(|_| may_exchange && settings.provisioned);
+    if let Some(keys) = &keys {
+        recovery_key::record_public_half(installation, keys)?;
     }
     let exchange = async || {
-        let exchanged = Box::pin(exchange::exchange(installation, settings, key.as_ref()?)).await;
+        let exchanged = Box::pin(exchange::exchange(installation, settings, keys.as_ref()?, None)).await;
         exchanged
             .inspect_err(|error| print_stderr(format!("The installation is not stored in the cluster: {error:#}")))
             .ok()
@@ -98,6 +100,13 @@ async fn renew_full(
         remote = exchange().await;
     }
     issued.extend(others);
+    if let Some((keys, remote)) = keys.as_ref().zip(remote.as_ref())
+        && let Err(error) = update_keys(installation, settings, keys, remote)
+    {
+        print_stderr(format!(
+            "The backup keys are not up to date; run `portcullis setup`: {error:#}"
+        ));
+    }
     for holder in HOLDERS.into_iter().filter(|holder| issued.contains(holder)) {
         renewed.push(certificates::certified_name(installation, holder));
         // A node keeps warning that a client's certificate expires until it sees the renewed one. Running services keep
@@ -112,6 +121,20 @@ async fn renew_full(
         futures::future::join_all(calls).await;
     }
     Ok(remote)
+}
+
+/// Runs after an exchange, so that no backup is made for a recovery key that cannot open the installation in it.
+fn update_keys(
+    installation: &Installation,
+    settings: &Settings,
+    keys: &MemberKeys,
+    remote: &v1::GetInstallationResponse,
+) -> anyhow::Result<()> {
+    node_keys::install_backup_key(installation)?;
+    match settings.recovery_key_shown && !Stored::decode_public(&remote.content)?.needs_recovery_key() {
+        true => recovery_key::forget_if_confirmed(installation, keys),
+        false => Ok(()),
+    }
 }
 
 /// Takes the node's settings and the revocation list from the cluster. If the certificate is due, requests one for a new
@@ -137,14 +160,17 @@ async fn renew_plain(
     let mut stored = Stored::decode_public(&remote.content)?;
     let pem = std::fs::read(&file)?;
     let has_current_ca = stored.files.get(CA_CERTIFICATE).is_none_or(|ca| pem.ends_with(ca));
-    installation.write_config(CRL_FILE, &stored.lists.crl)?;
+    certificates::write_lists(installation, &stored.lists)?;
     stored.files.retain(|name, _| name == NODE_CONFIG);
     // A mistake in the settings must not hold up the renewal.
     let received = shared_files::collect(installation)
         .and_then(|(own, _)| exchange::receive(installation, &own, &stored, State::default()));
 
     let is_current = |name| certificates::is_current(installation, NODE_IDENTITY, name, &[], SystemTime::now());
-    if has_current_ca && is_current(NODE_IDENTITY.file) {
+    if has_current_ca && is_current(NODE_IDENTITY.file) && !installation.config_path(NEXT_KEY).exists() {
+        if (stored.renewals.get(&id)).is_some_and(|renewal| pem.ends_with(renewal.chain.as_bytes())) {
+            request_certificate(installation, &cluster, exchange::INSTALLED.to_vec()).await?;
+        }
         return received.map(|()| Some(remote));
     }
     let (private_key, public_key) = load_or_create_key(&installation.config_path(NEXT_KEY))?;
@@ -161,16 +187,24 @@ async fn renew_plain(
             renewed.push(node_name(installation));
         }
         _ if remote.requests.iter().any(|request| request.public_key == public_key) => {}
-        _ => {
-            let request = v1::RequestCertificateRequest {
-                context: exchange::request_context(&node_name(installation)),
-                public_key: public_key.into(),
-            };
-            let response = Box::pin(cluster.call(&request)).await;
-            response.map_err(|failure| anyhow!("the renewal could not be requested: {failure}"))?;
-        }
+        _ => request_certificate(installation, &cluster, public_key).await?,
     }
     received.map(|()| Some(remote))
+}
+
+async fn request_certificate(
+    installation: &Installation,
+    cluster: &Cluster,
+    public_key: Vec<u8>,
+) -> anyhow::Result<()> {
+    let request = v1::RequestCertificateRequest {
+        context: exchange::request_context(&node_name(installation)),
+        public_key: public_key.into(),
+    };
+    let response = Box::pin(cluster.call(&request)).await;
+    response
+        .map(drop)
+        .map_err(|failure| anyhow!("the renewal could not be requested: {failure}"))
 }
 
 /// Runs `setup --renew`, which has its own identity. Returns whether the cluster has the installation, and the messages.

@@ -16,6 +16,7 @@ use super::configuration::{self, create_directory};
 use super::{newcomer, questions, recovery_key};
 use crate::cli::SetupArgs;
 use crate::installation::{ENVIRONMENT_FILE, Installation, NODE_CONFIG, Settings};
+use crate::member_keys::{MemberKeys, public_halves};
 use crate::output::print_stderr;
 
 const STAGING_DIRECTORY: &str = "restoring";
@@ -53,13 +54,14 @@ pub(super) async fn restore(installation: &Installation, args: &mut SetupArgs, s
     let report = Box::pin(run_restore(args, source, &target, key.as_ref())).await?;
     let content = read_installation(&data)?;
     let key = key.filter(|_| content.is_some() && !args.new_ca);
-    let stored = content
+    let decoded = content
         .map(|content| newcomer::decode(&content, key.as_ref()))
         .transpose()?;
+    let (stored, keys) = decoded.unzip();
     let mut settings = None;
     if let Some(stored) = &stored {
         let own_variables = std::fs::read_to_string(installation.config_path(ENVIRONMENT_FILE));
-        newcomer::receive(installation, stored, key.as_ref())?;
+        newcomer::receive(installation, stored, keys.flatten().as_ref())?;
         // Credentials that were needed to reach the backup may be newer than those in it.
         if let (Ok(own), Some(shared)) = (own_variables, stored.files.get(ENVIRONMENT_FILE)) {
             installation.write_config(
@@ -122,8 +124,10 @@ async fn restore_data(
     saved: &Settings,
     key: Option<&RecoveryKey>,
 ) -> anyhow::Result<()> {
-    let own_key = recovery_key::load(installation)?;
-    let is_own = |key: &RecoveryKey| own_key.as_ref().map(ToString::to_string) == Some(key.to_string());
+    let own_key = MemberKeys::load(installation)?.and_then(|keys| keys.recovery);
+    let mut own_halves = Vec::from_iter(public_halves(installation).iter().map(|half| half.public_half));
+    own_halves.extend(own_key.as_ref().map(RecoveryKey::public_half));
+    let is_own = |key: &RecoveryKey| own_halves.contains(&key.public_half());
     ensure!(
         !saved.plain && !args.rehearsal && !args.new_ca && key.is_none_or(is_own),
         "this machine is already set up; move {} away first, or choose another --dir",
@@ -134,7 +138,12 @@ async fn restore_data(
         create_directory(parent, 0o755)?;
     }
     let target = ["--config".into(), installation.config_path(NODE_CONFIG).into()];
-    print_stderr(Box::pin(run_restore(args, source, &target, own_key.as_ref())).await?);
+    let asked = match key.is_none() && own_key.is_none() {
+        true => questions::ask_recovery_key()?,
+        false => None,
+    };
+    let key = key.or(asked.as_ref());
+    print_stderr(Box::pin(run_restore(args, source, &target, key.or(own_key.as_ref()))).await?);
     if key.is_none() {
         // The machine's own file does not show that a person has the key. Setup installs it again, unconfirmed.
         let _ = std::fs::remove_file(configuration::data_directory(installation)?.join(BACKUP_KEY_FILE));

@@ -5,7 +5,7 @@ use std::path::{Component, Path, PathBuf};
 
 use anyhow::{Context as _, anyhow, bail, ensure};
 use portcullis_config::NodeConfig;
-use portcullis_identity::authority::CRL_FILE;
+use portcullis_identity::authority::{CRL_FILE, ISSUED_FILE};
 use portcullis_identity::recovery_key::WRAPPING_KEY_FILE;
 use toml::{Table, Value};
 
@@ -14,15 +14,22 @@ use super::configuration::{create_directory, load_node_config, read_config, repl
 use super::relocation::{rebase, resolve};
 use super::stored::{CA_CERTIFICATE, CA_KEY, Files};
 use crate::installation::{
-    CA_DIRECTORY, ENVIRONMENT_FILE, GATEWAY_CONFIG, GATEWAY_KEY, Installation, NODE_CONFIG, PARTNERS_CONFIG,
-    RECOVERY_KEY, SETTINGS_FILE, WEB_CERTIFICATE,
+    CA_DIRECTORY, ENVIRONMENT_FILE, GATEWAY_CONFIG, GATEWAY_KEY, Installation, MEMBER_KEY, NODE_CONFIG,
+    PARTNERS_CONFIG, PUBLIC_HALVES, RECOVERY_KEY, SETTINGS_FILE, WEB_CERTIFICATE,
 };
 use crate::output::print_stderr;
 
 /// The files that mix shared keys with those of one machine.
 pub(super) const SETTINGS_FILES: [&str; 4] = [NODE_CONFIG, GATEWAY_CONFIG, PARTNERS_CONFIG, SETTINGS_FILE];
 /// Shared although no setting names them.
-const OTHER_FILES: [&str; 5] = [CA_CERTIFICATE, CA_KEY, GATEWAY_KEY, WRAPPING_KEY_FILE, ENVIRONMENT_FILE];
+const OTHER_FILES: [&str; 6] = [
+    CA_CERTIFICATE,
+    CA_KEY,
+    GATEWAY_KEY,
+    WRAPPING_KEY_FILE,
+    PUBLIC_HALVES,
+    ENVIRONMENT_FILE,
+];
 pub(super) const LANGUAGES_DIRECTORY: &str = "languages";
 /// Keeps the sections of the node's configuration that could not be applied. A restore may leave no other copy.
 const OMITTED_SECTIONS: &str = "node.toml.omitted";
@@ -95,7 +102,7 @@ fn may_share(name: &str) -> bool {
     let is_plain =
         |part: Component<'_>| matches!(part, Component::Normal(part) if !part.as_encoded_bytes().starts_with(b"."));
     let is_machine_file = HOLDERS.iter().any(|holder| holder.file == name)
-        || [RECOVERY_KEY, WEB_CERTIFICATE, CRL_FILE].contains(&name)
+        || [RECOVERY_KEY, MEMBER_KEY, WEB_CERTIFICATE, CRL_FILE, ISSUED_FILE].contains(&name)
         || Path::new(name).starts_with(CA_DIRECTORY);
     OTHER_FILES.contains(&name) || (!is_machine_file && Path::new(name).components().all(is_plain))
 }

@@ -4,9 +4,9 @@ use serde_json::json;
 
 use super::certificates::open_ca;
 use super::configuration::node_id;
-use super::recovery_key;
 use crate::cli::{GlobalOptions, SetupArgs, print_document};
 use crate::installation::{Installation, NODE_CONFIG, Settings};
+use crate::member_keys::MemberKeys;
 
 /// The recovery key is included until that has succeeded once. `is_stored` is whether the cluster has the installation.
 pub(super) fn print(
@@ -37,8 +37,8 @@ pub(super) fn print(
         );
     }
     let authority = open_ca(installation)?;
-    let key = recovery_key::load(installation)?.filter(|_| !settings.recovery_key_shown);
-    let key = key.map(|key| key.to_string());
+    let keys = MemberKeys::load(installation)?.filter(|_| !settings.recovery_key_shown);
+    let key = keys.and_then(|keys| keys.recovery).map(|key| key.to_string());
     let user = settings.admin.trim_start_matches("person/");
     let mut paragraphs = vec![format!(
         "Portcullis is running at {console}\nScans are read from {}.\nBackups go to {} about a minute after any change.",

@@ -38,11 +38,12 @@ async fn wait_for_alarm(port: &TestSeaport, text: Option<&str>) {
 /// Creates a key on node 1, saves its recovery key as `file`, and waits until node 2 backs up with it.
 async fn create_key(port: &TestSeaport, option: &str, file: &str) {
     let line = format!("cluster backup-key --data-dir DIR/data-1 {option}");
+    let before = back_up(port, 2).await;
     let created = administer(port, &line).await.ok_json();
     std::fs::write(port.path(file), created["recovery_key"].as_str().unwrap()).unwrap();
     eventually("node 2 has the key", async || {
         let backup = back_up(port, 2).await;
-        (backup["key_id"] == created["key_id"])
+        (backup["key_id"] != before["key_id"])
             .then_some(())
             .ok_or(backup.to_string())
     })
@@ -85,9 +86,9 @@ async fn one_command_gives_every_node_a_key_and_a_lost_one_is_replaced() {
     let confirm = "cluster backup-key --data-dir DIR/data-3 --recovery-key";
     let refused = administer(&port, &format!("{confirm} DIR/lost.txt")).await;
     assert!(refused.stderr.contains("another recovery key"), "{}", refused.stderr);
-    let confirmed = administer(&port, &format!("{confirm} DIR/key.txt")).await.ok_json();
+    administer(&port, &format!("{confirm} DIR/key.txt")).await.ok_json();
     wait_for_alarm(&port, None).await;
-    back_up(&port, 2).await;
+    let confirmed = back_up(&port, 2).await;
     // The plain backups are gone. Those of the lost key stay for two days.
     let ids = stored_key_ids(&port).await;
     assert!(

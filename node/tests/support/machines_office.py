@@ -131,6 +131,10 @@ class Office:
         inviter.pki("invite", node, "--address", machine.address, "--join", f"{inviter.address}:{PORT}")
         machine.is_full_member = False
         self.join(machine, inviter.disk / f"node-{node}.token", node)
+        from_token = (machine.config / "node.pem").read_bytes()
+        for member in (machine, inviter, machine):
+            member.renew()
+        assert (machine.config / "node.pem").read_bytes() != from_token, "the member still has the token's key"
         return machine
 
     def destroy(self, machine: Machine) -> float:

@@ -42,12 +42,13 @@ def set_up(office: Office) -> None:
     office.members.append(machine)
     shutil.copyfile(machine.summary["authority"], office.authority)
     office.recovery_key.write_text(f"{machine.summary['recovery_key']}\n")
-    machine.run("cluster", "backup-key", "--data-dir", machine.site / "data", "--recovery-key", office.recovery_key)
     office.secrets.add_recovery_key(machine.summary["recovery_key"])
     office.secrets.collect(machine.site)
     # The search must find the secrets where they belong, or finding none elsewhere would prove nothing.
     found = office.secrets.names_below(machine.config) | office.secrets.names_below(machine.site / "gateway")
     assert {CA_KEY, RECOVERY_KEY, "node.pem", "gateway.pem", "gateway.key"} <= found, found
+    machine.run("cluster", "backup-key", "--config", machine.config / "node.toml", "--recovery-key", office.recovery_key)
+    assert RECOVERY_KEY not in office.secrets.names_below(machine.site), "the machine has kept the confirmed key"
 
     office.browser = Browser(office.client(), ADMINISTRATOR)
     office.browser.enrol(machine, machine.summary["url"])

@@ -4,12 +4,14 @@ mod backup_key;
 mod clients;
 mod members;
 mod restore;
+mod theft;
 
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
 
 use portcullis_identity::authority::{Authority, replace_secret};
+use portcullis_identity::read_name_and_expiry;
 use portcullis_identity::web::WebTlsClient;
 use portcullis_test_support::Missing;
 use rustix::process::{Pid, Signal, kill_process};
@@ -145,7 +147,16 @@ impl Installation {
         let ca = Authority::open(&self.path(CA_DIR)).unwrap();
         for name in ["node", "gateway", "worker", "root"] {
             let file = self.path(&format!("site/config/{name}.pem"));
-            replace_secret(&file, &ca.renew_file(&file, Some(lifetime)).unwrap().1.pem).unwrap();
+            let (name, _) = read_name_and_expiry(&file).unwrap();
+            let last = ca
+                .records()
+                .unwrap()
+                .into_iter()
+                .rfind(|record| record.name == name.to_string())
+                .unwrap();
+            let present = std::fs::read_to_string(&file).unwrap();
+            let issued = ca.issue_to_member(&name, &last.hosts, lifetime, last.member.unwrap(), &present);
+            replace_secret(&file, &issued.unwrap().pem).unwrap();
         }
     }
 }

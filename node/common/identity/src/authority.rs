@@ -4,6 +4,7 @@
 #[doc(hidden)]
 pub mod replicas;
 
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -33,8 +34,9 @@ const CA_KEY_FILE: &str = "authority.key";
 /// File name of the certificate revocation list (CRL) in the CA directory.
 pub const CRL_FILE: &str = "revoked.pem";
 
-/// One line per issued certificate: serial number, name, hosts, lifetime in seconds and, since 0.3.0, expiry time.
-const ISSUED_FILE: &str = "issued.tsv";
+/// One line per issued certificate: serial number, name, hosts and lifetime in seconds; since 0.3.0, expiry time; since
+/// 0.8.0, key and member.
+pub const ISSUED_FILE: &str = "issued.tsv";
 /// One revoked serial number per line.
 const REVOKED_SERIALS_FILE: &str = "revoked.tsv";
 
@@ -75,6 +77,10 @@ pub struct IssuanceRecord {
     pub lifetime: Duration,
     /// The expiry time. `None` for certificates issued before 0.3.0.
     pub ends: Option<SystemTime>,
+    /// A digest of the public key. `None` for certificates issued before 0.8.0.
+    pub key: Option<String>,
+    /// The node id of the full member that holds the certificate for its own node or services.
+    pub member: Option<u64>,
     /// Whether the certificate has been revoked.
     pub revoked: bool,
 }
@@ -254,7 +260,7 @@ impl Authority {
     /// Fails if a host is invalid or excluded by the name constraints, or if the issuance cannot be recorded.
     pub fn issue(&self, name: &Name, hosts: &[String], lifetime: Duration) -> Result<IssuedCertificate, FileError> {
         let key = new_key(&self.folder)?;
-        let mut issued = self.certify(name, hosts, lifetime, &key)?;
+        let mut issued = self.certify(name, hosts, lifetime, &key, None)?;
         issued.pem.insert_str(0, &key.serialize_pem());
         Ok(issued)
     }
@@ -266,6 +272,7 @@ impl Authority {
         hosts: &[String],
         lifetime: Duration,
         key: &impl PublicKeyData,
+        member: Option<u64>,
     ) -> Result<IssuedCertificate, FileError> {
         let to_error = |error: &dyn std::fmt::Display| file_error(&self.folder, error);
         // A SPIFFE ID is ASCII, and must not be percent-encoded.
@@ -307,16 +314,18 @@ impl Authority {
         let serial = random_serial();
         params.serial_number = Some(SerialNumber::from_slice(&serial));
         let certificate = params.signed_by(key, &self.issuer).map_err(|error| to_error(&error))?;
-        let serial: String = serial.iter().map(|byte| format!("{byte:02x}")).collect();
+        let serial = hex::encode(serial);
         // Record the certificate before returning it, because an unrecorded certificate cannot be revoked.
         let (hosts, seconds) = (hosts.join(","), lifetime.as_secs());
         let expires_at_s = expires_at
             .duration_since(SystemTime::UNIX_EPOCH)
             .unwrap_or_default()
             .as_secs();
+        let key = replicas::key_digest(&key.subject_public_key_info());
+        let member = member.map_or_else(|| "-".to_owned(), |member| member.to_string());
         append(
             &self.folder.join(ISSUED_FILE),
-            &format!("{serial}\t{name}\t{hosts}\t{seconds}\t{expires_at_s}\n"),
+            &format!("{serial}\t{name}\t{hosts}\t{seconds}\t{expires_at_s}\t{key}\t{member}\n"),
         )?;
         Ok(IssuedCertificate {
             pem: [certificate.pem(), self.certificate.clone()].concat(),
@@ -373,15 +382,19 @@ impl Authority {
         if issued.is_empty() {
             return Err(file_error(&self.folder, format!("no certificate was issued to {name}")));
         }
+        Ok((issued.len(), self.revoke_records(&issued)?))
+    }
+
+    fn revoke_records(&self, records: &[IssuanceRecord]) -> Result<PathBuf, FileError> {
         let serials_path = self.folder.join(REVOKED_SERIALS_FILE);
-        for IssuanceRecord { serial, .. } in &issued {
+        for IssuanceRecord { serial, .. } in records {
             append(&serials_path, &format!("{serial}\n"))?;
         }
         let text = std::fs::read_to_string(&serials_path).map_err(|error| file_error(&serials_path, error))?;
         let mut serials: Vec<&str> = text.lines().collect();
         serials.sort_unstable();
         serials.dedup();
-        Ok((issued.len(), self.write_crl(&serials, 0)?))
+        self.write_crl(&serials, 0)
     }
 
     fn records_for(&self, name: &Name) -> Result<Vec<IssuanceRecord>, FileError> {
@@ -395,33 +408,12 @@ impl Authority {
     /// # Errors
     /// Fails if the record files cannot be read.
     pub fn records(&self) -> Result<Vec<IssuanceRecord>, FileError> {
-        let (issued, revoked) = (self.read_list(ISSUED_FILE)?, self.read_list(REVOKED_SERIALS_FILE)?);
-        let revoked: std::collections::HashSet<&str> = revoked.lines().collect();
-        let records = issued.lines().filter_map(|line| {
-            let mut fields = line.split('\t');
-            let serial = fields.next()?;
-            let seconds = |text: &str| text.parse().ok().map(Duration::from_secs);
-            Some(IssuanceRecord {
-                serial: serial.to_owned(),
-                name: fields.next()?.to_owned(),
-                hosts: fields
-                    .next()?
-                    .split(',')
-                    .filter(|host| !host.is_empty())
-                    .map(str::to_owned)
-                    .collect(),
-                lifetime: seconds(fields.next()?)?,
-                ends: fields
-                    .next()
-                    .and_then(seconds)
-                    .and_then(|since| SystemTime::UNIX_EPOCH.checked_add(since)),
-                revoked: revoked.contains(serial),
-            })
-        });
-        let mut records = Vec::from_iter(records);
-        // Entries that were merged from another copy of the CA can be older than the lines before them.
-        records.sort_by_key(|record| record.ends.and_then(|ends| ends.checked_sub(record.lifetime)));
-        Ok(records)
+        let revoked = self
+            .read_list(REVOKED_SERIALS_FILE)?
+            .lines()
+            .map(str::to_owned)
+            .collect();
+        Ok(parse_records(self.read_list(ISSUED_FILE)?.lines(), &revoked))
     }
 
     fn read_list(&self, name: &str) -> Result<String, FileError> {
@@ -465,6 +457,41 @@ impl Authority {
         made_readable.map_err(|error| file_error(&path, error))?;
         Ok(path)
     }
+}
+
+/// Parses lines of [`ISSUED_FILE`], and returns their records, oldest first.
+pub(crate) fn parse_records<'a>(
+    lines: impl Iterator<Item = &'a str>,
+    revoked: &BTreeSet<String>,
+) -> Vec<IssuanceRecord> {
+    let mut records = Vec::from_iter(lines.filter_map(|line| parse_record(line, revoked)));
+    // Entries that were merged from another copy of the CA can be older than the lines before them.
+    records.sort_by_key(|record| record.ends.and_then(|ends| ends.checked_sub(record.lifetime)));
+    records
+}
+
+fn parse_record(line: &str, revoked: &BTreeSet<String>) -> Option<IssuanceRecord> {
+    let mut fields = line.split('\t');
+    let serial = fields.next()?;
+    let seconds = |text: &str| text.parse().ok().map(Duration::from_secs);
+    Some(IssuanceRecord {
+        serial: serial.to_owned(),
+        name: fields.next()?.to_owned(),
+        hosts: fields
+            .next()?
+            .split(',')
+            .filter(|host| !host.is_empty())
+            .map(str::to_owned)
+            .collect(),
+        lifetime: seconds(fields.next()?)?,
+        ends: fields
+            .next()
+            .and_then(seconds)
+            .and_then(|since| SystemTime::UNIX_EPOCH.checked_add(since)),
+        key: fields.next().map(str::to_owned),
+        member: fields.next().and_then(|member| member.parse().ok()),
+        revoked: revoked.contains(serial),
+    })
 }
 
 /// Returns the number of a CRL, or 0 if it has none.

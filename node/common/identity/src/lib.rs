@@ -16,7 +16,9 @@
 //! | [`authority`] | the built-in CA, for seaports without their own PKI |
 //! | `constraints` | the hosts for which a CA can issue certificates |
 //! | `recovery_key` | the key that encrypts an installation's secrets |
-//! | `backup_key` | the key that encrypts backups |
+//! | `public_half` | the half of that key which machines keep |
+//! | `backup_key` | the keys that encrypt backups |
+//! | `register` | the certificates that count after a member has left with the CA's key |
 //! | [`pkcs12`] | client certificates for import into browsers |
 //! | [`web_certificate`] | a node's second certificate, for browsers |
 #![allow(clippy::missing_errors_doc)]
@@ -31,7 +33,11 @@ pub mod files;
 pub mod names;
 pub mod pkcs12;
 #[doc(hidden)]
+pub mod public_half;
+#[doc(hidden)]
 pub mod recovery_key;
+#[doc(hidden)]
+pub mod register;
 mod revoked;
 pub mod tls;
 pub mod validity;

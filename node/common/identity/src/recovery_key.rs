@@ -54,10 +54,19 @@ impl RecoveryKey {
         Some(LessSafeKey::new(extracted.expand(&purpose, &AES_256_GCM).ok()?.into()))
     }
 
-    /// Derives another key, which reveals nothing about this one.
-    pub(crate) fn derive(&self, purpose: &str) -> Self {
-        let digest = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, &self.0), purpose.as_bytes());
+    /// Derives a key from a random secret. It reveals nothing about that secret.
+    pub fn from_secret(secret: &[u8], purpose: &str) -> Self {
+        let digest = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, secret), purpose.as_bytes());
         Self(std::array::from_fn(|index| digest.as_ref()[index]))
+    }
+
+    /// Derives the key that full members keep instead of an installation's first recovery key.
+    pub fn member_key(&self) -> Self {
+        Self::from_secret(&self.0, "portcullis member key")
+    }
+
+    pub(crate) fn digest(&self, purpose: &str) -> hmac::Tag {
+        hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, &self.0), purpose.as_bytes())
     }
 
     fn with_checksum(&self) -> Vec<u8> {

@@ -29,9 +29,10 @@ use webpki::EndEntityCert;
 
 use crate::files::{FileError, Fingerprint, IdentityFiles, TlsMaterial, check_key_permissions, read_certificates};
 use crate::names::{NameMapper, NameRule, domains_of, name_of};
+use crate::register::{Register, Standing};
 use crate::revoked::{Revocations, Serial};
 use crate::validity::Validity;
-use crate::verify::Verifier;
+use crate::verify::{Registry, Verifier};
 use crate::web_certificate::WebCertificate;
 
 /// Maximum number of clients whose certificate expiry is tracked.
@@ -60,7 +61,7 @@ pub struct Identity(Arc<Inner>);
 
 struct Inner {
     files: IdentityFiles,
-    rules: Vec<NameRule>,
+    registry: Registry,
     state: ArcSwap<TlsState>,
     /// The certificate for browsers, and its file.
     web_certificate: ArcSwapOption<(Arc<WebCertificate>, PathBuf)>,
@@ -109,10 +110,14 @@ impl Identity {
         saved_crls: Option<&Path>,
     ) -> Result<Self, FileError> {
         let file_fingerprint = files.fingerprint();
-        let state = TlsState::new(&files, &rules, files.load(saved_crls)?)?;
+        let registry = Registry {
+            rules,
+            ..Registry::default()
+        };
+        let state = TlsState::new(&files, &registry, files.load(saved_crls)?)?;
         Ok(Self(Arc::new(Inner {
             files,
-            rules,
+            registry,
             revoked: watch::Sender::new(Arc::clone(&state.material.revoked)),
             state: ArcSwap::from_pointee(state),
             web_certificate: ArcSwapOption::empty(),
@@ -176,7 +181,7 @@ impl Identity {
         let to_error = |reason: String| FileError::new(&files.certificate, reason);
         let previous = self.0.state.load_full();
         let reloaded = files.load_with_revocations(&previous.material.revoked);
-        let error = match reloaded.and_then(|material| TlsState::new(files, &self.0.rules, material)) {
+        let error = match reloaded.and_then(|material| TlsState::new(files, &self.0.registry, material)) {
             Ok(reloaded) if reloaded.name == previous.name => {
                 self.switch_to(reloaded);
                 *loaded = on_disk;
@@ -191,7 +196,7 @@ impl Identity {
         if loaded.crl_metadata != on_disk.crl_metadata {
             self.switch_to(
                 previous
-                    .with_reloaded_crls(files)
+                    .with_reloaded_crls(files, &self.0.registry)
                     .map_err(|error| to_error(error.to_string()))?,
             );
             loaded.crl_metadata = on_disk.crl_metadata;
@@ -329,6 +334,32 @@ impl Identity {
             ),
         }
         Ok((stream, name.ok()))
+    }
+
+    /// Replaces the register. It applies to new connections, and to open incoming ones.
+    #[doc(hidden)]
+    pub fn set_register(&self, register: Register) {
+        self.0.registry.register.send_replace(Arc::new(register));
+    }
+
+    /// Returns whether the peer is a node that the register cannot vouch for, and a future that resolves once the
+    /// register judges it differently.
+    #[doc(hidden)]
+    pub fn watch_standing<S>(&self, stream: &server::TlsStream<S>) -> (bool, Pin<Box<dyn Future<Output = ()> + Send>>) {
+        let chain = stream.get_ref().1.peer_certificates().unwrap_or_default().to_vec();
+        let registry = self.0.registry.clone();
+        let mut updates = registry.register.subscribe();
+        let is_stranger = registry.standing(&chain) == Standing::Stranger;
+        let admitted = if is_stranger {
+            Standing::Stranger
+        } else {
+            Standing::Accepted
+        };
+        let changed = async move {
+            // `registry` keeps the channel open.
+            while registry.standing(&chain) == admitted && updates.changed().await.is_ok() {}
+        };
+        (is_stranger, Box::pin(changed))
     }
 
     /// Returns a future that resolves when the peer's certificate is revoked. It never resolves if the peer has no
@@ -500,7 +531,8 @@ fn permission_denied(reason: &str) -> io::Error {
 }
 
 impl TlsState {
-    fn new(files: &IdentityFiles, rules: &[NameRule], material: TlsMaterial) -> Result<Self, FileError> {
+    fn new(files: &IdentityFiles, registry: &Registry, material: TlsMaterial) -> Result<Self, FileError> {
+        let rules = &registry.rules;
         let to_error = |reason: String| FileError {
             path: files.certificate.clone(),
             why: reason,
@@ -511,7 +543,7 @@ impl TlsState {
         validity.check_not_expired().map_err(to_error)?;
         let unusable = |error: Error| to_error(format!("certificate and key cannot be used: {error}"));
         let verifier = Verifier::new(&material.authorities, Arc::clone(&material.revoked), &crypto_provider());
-        let verifier = Arc::new(verifier.map_err(unusable)?);
+        let verifier = Arc::new(verifier.map_err(unusable)?.with_registry(registry));
         // Verify the chain only for nodes. A client's trusted CAs need not include the CA that issued its own
         // certificate.
         if name.kind == NameKind::Node {
@@ -524,7 +556,7 @@ impl TlsState {
         Ok(Self {
             name,
             name_mapper: NameMapper {
-                rules: rules.to_vec(),
+                rules: rules.clone(),
                 domains: Some(domains),
             },
             validity,
@@ -536,7 +568,7 @@ impl TlsState {
     }
 
     /// Returns a copy with the same certificates and reloaded CRLs.
-    fn with_reloaded_crls(&self, files: &IdentityFiles) -> Result<Self, Error> {
+    fn with_reloaded_crls(&self, files: &IdentityFiles, registry: &Registry) -> Result<Self, Error> {
         let TlsMaterial {
             chain,
             key,
@@ -549,11 +581,8 @@ impl TlsState {
             authorities: authorities.clone(),
             revoked: files.read_revocations(revoked, authorities, chain),
         };
-        let verifier = Arc::new(Verifier::new(
-            authorities,
-            Arc::clone(&material.revoked),
-            &crypto_provider(),
-        )?);
+        let verifier = Verifier::new(authorities, Arc::clone(&material.revoked), &crypto_provider())?;
+        let verifier = Arc::new(verifier.with_registry(registry));
         Ok(Self {
             name: self.name.clone(),
             name_mapper: self.name_mapper.clone(),

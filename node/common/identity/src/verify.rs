@@ -7,9 +7,37 @@ use rustls::crypto::{CryptoProvider, WebPkiSupportedAlgorithms, verify_tls12_sig
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::{CertificateError, DigitallySignedStruct, DistinguishedName, Error, RootCertStore, SignatureScheme};
+use tokio::sync::watch;
 use webpki::{EndEntityCert, KeyUsage};
 
+use crate::names::{NameRule, name_of};
+use crate::register::{Register, Standing};
 use crate::revoked::Revocations;
+
+#[derive(thiserror::Error)]
+#[error("it is a removed member's, or not in the cluster's list; issue another on a current member")]
+struct Unlisted;
+
+/// rustls prints this form.
+impl std::fmt::Debug for Unlisted {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{self}")
+    }
+}
+
+/// The register that a node follows, and the rules that map its peers' certificates to names.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Registry {
+    pub(crate) register: watch::Sender<Arc<Register>>,
+    pub(crate) rules: Vec<NameRule>,
+}
+
+impl Registry {
+    pub(crate) fn standing(&self, chain: &[CertificateDer<'_>]) -> Standing {
+        let name = chain.first().and_then(|leaf| name_of(leaf, &self.rules).ok());
+        self.register.borrow().standing(chain, name.as_ref())
+    }
+}
 
 /// Accepts any chain that leads to a trusted CA, is currently valid and is not revoked. Host names are ignored: the
 /// identity in the certificate is checked after the handshake, before any data is sent.
@@ -18,6 +46,7 @@ pub(crate) struct Verifier {
     roots: RootCertStore,
     subjects: Vec<DistinguishedName>,
     revoked: Arc<Revocations>,
+    registry: Registry,
     algorithms: WebPkiSupportedAlgorithms,
 }
 
@@ -33,8 +62,16 @@ impl Verifier {
             subjects: roots.subjects(),
             roots,
             revoked,
+            registry: Registry::default(),
             algorithms: provider.signature_verification_algorithms,
         })
+    }
+
+    pub(crate) fn with_registry(self, registry: &Registry) -> Self {
+        Self {
+            registry: registry.clone(),
+            ..self
+        }
     }
 
     fn verify_path(
@@ -67,10 +104,14 @@ impl Verifier {
     ) -> Result<(), Error> {
         self.verify_path(end_entity, intermediates, now, usage)
             .map_err(bad_certificate)?;
-        match self.revoked.revokes_any(intermediates.iter().chain([end_entity])) {
-            true => Err(Error::InvalidCertificate(CertificateError::Revoked)),
-            false => Ok(()),
-        }
+        let chain = Vec::from_iter([end_entity].into_iter().chain(intermediates).cloned());
+        let error = match self.registry.standing(&chain) {
+            Standing::Revoked => CertificateError::Revoked,
+            _ if self.revoked.revokes_any(&chain) => CertificateError::Revoked,
+            Standing::Unlisted => CertificateError::Other(rustls::OtherError(Arc::new(Unlisted))),
+            Standing::Accepted | Standing::Stranger => return Ok(()),
+        };
+        Err(Error::InvalidCertificate(error))
     }
 
     /// Verifies a node's own chain for both server and client authentication. If a peer would reject the chain, the

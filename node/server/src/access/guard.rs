@@ -235,6 +235,7 @@ fn forwarded_client(proxy: &Peer, headers: &HeaderMap, trusted: &[IpAddr]) -> Op
         // The client is anonymous until it presents a session token.
         proof: Authentication::Nobody,
         encrypted: proxy.is_secure() && last_header_value("x-forwarded-proto") == Some("https"),
+        is_stranger: false,
     })
 }
 
@@ -272,6 +273,7 @@ mod tests {
                 address: proxy.parse().ok(),
                 proof: Authentication::Claimed,
                 encrypted,
+                is_stranger: false,
             };
             let mut headers = HeaderMap::new();
             headers.insert("x-forwarded-for", HeaderValue::from_static("127.0.0.1, 192.0.2.7"));

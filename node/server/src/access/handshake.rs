@@ -6,7 +6,8 @@ use std::io::ErrorKind;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use futures::StreamExt as _;
+use futures::future::select;
+use futures::{FutureExt as _, StreamExt as _};
 use portcullis_identity::Identity;
 use portcullis_identity::tls::is_refused_certificate;
 use tokio::io::{AsyncBufReadExt as _, BufReader};
@@ -68,6 +69,7 @@ pub(crate) fn authenticate_incoming(
                 address,
                 proof: Authentication::Nobody,
                 encrypted: false,
+                is_stranger: false,
             };
             let Ok(permit) = handshake_limiter.try_acquire(&unauthenticated) else {
                 let reason = "its address has too many unfinished handshakes; check the client there";
@@ -138,12 +140,14 @@ async fn handshake(
             address,
             proof: authentication,
             encrypted: false,
+            is_stranger: false,
         };
         let permit = connection_limiter.try_acquire(&peer).map_err(std::io::Error::other)?;
         return Ok(Connection::new(stream, peer).with_permit(permit));
     }
     let (stream, name) = identity.accept(stream).await?;
-    let revoked = identity.wait_for_revocation(&stream);
+    let (is_stranger, changed) = identity.watch_standing(&stream);
+    let revoked = Box::pin(select(identity.wait_for_revocation(&stream), changed).map(drop));
     let mut stream = BufReader::with_capacity(1, stream);
     if stream.fill_buf().await.map_or(true, <[u8]>::is_empty) {
         return Err(std::io::ErrorKind::TimedOut.into());
@@ -152,6 +156,7 @@ async fn handshake(
         address,
         proof: name.map_or(Authentication::Nobody, Authentication::Proved),
         encrypted: true,
+        is_stranger,
     };
     let permit = connection_limiter.try_acquire(&peer).map_err(std::io::Error::other)?;
     Ok(Connection::new(stream, peer).with_permit(permit).abort_on(revoked))

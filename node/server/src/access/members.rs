@@ -7,9 +7,11 @@ use tonic::Status;
 
 use super::{DENIAL_LOG_INTERVAL, INTERNAL_PREFIX, denied};
 
+/// The only call of a stranger. By it, a cluster and its successor notice each other.
+pub(super) const BEAT: &str = "/portcullis.internal.v1.HeartbeatService/Beat";
 /// The calls by which any node learns where it stands.
 const OPEN_TO_ALL: [&str; 5] = [
-    "/portcullis.internal.v1.HeartbeatService/Beat",
+    BEAT,
     "/portcullis.internal.v1.MembershipService/Join",
     "/portcullis.internal.v1.MembershipService/TakeClusterId",
     "/portcullis.v1.ClusterService/GetNodeStatus",
@@ -23,6 +25,12 @@ const OPEN_TO_NEWCOMERS: [&str; 5] = [
     "/portcullis.internal.v1.Raft/TransferLeader",
     "/portcullis.internal.v1.Raft/Vote",
 ];
+
+/// Asks a stranger to try again, because this node may only be behind.
+pub(super) fn stranger_refusal() -> Status {
+    let message = "this node's certificate is not in the cluster's list; join with a token from a current member";
+    status::unavailable("NOT_A_MEMBER", message, DENIAL_LOG_INTERVAL / 10)
+}
 
 /// Checks that the holder of `node`'s certificate may call the method at `path` at all.
 pub(super) fn check(consensus: &Consensus, node: NodeId, path: &str) -> Result<(), Status> {

@@ -12,6 +12,7 @@ use portcullis_domain::command::{
     WebhookCommand,
 };
 use portcullis_domain::device_duty::DutyChange;
+use portcullis_domain::id::NodeId;
 use portcullis_domain::job::{JobChange, JobKind};
 use portcullis_domain::sharing::ChangeKind;
 use portcullis_domain::targeting::Action;
@@ -518,14 +519,29 @@ const PUBLIC_SERVICES: [&str; 3] = [
 /// The name in root's certificate after `portcullis setup`.
 const ROOT: &str = "system/root";
 const ANY_NODE: &str = "node/N";
+/// The name in the token from `portcullis setup --invite`. N is the id of the node that it admits.
+const ANY_INVITATION: &str = "system/invitation-N";
+
+/// Returns the name in the token that admits `node`.
+#[doc(hidden)]
+pub fn invitation_name(node: NodeId) -> String {
+    ANY_INVITATION.replace('N', &node.0.to_string())
+}
+
+/// Reverses [`invitation_name`].
+#[doc(hidden)]
+pub fn invited_node(name: &str) -> Option<NodeId> {
+    let id = name.strip_prefix(ANY_INVITATION.trim_end_matches('N'))?;
+    id.parse().ok().map(NodeId)
+}
 
 /// Returns the certificate names that may call a method, if names decide instead of roles. `method` is a path or a row
 /// of [`METHODS`]. No login can prove these names, because a session always belongs to a person.
 #[doc(hidden)]
 pub fn certificate_names(method: &str) -> Option<&'static [&'static str]> {
     match method.trim_start_matches("/portcullis.v1.") {
-        "InstallationService/GetInstallation" => Some(&[ROOT, ANY_NODE]),
-        "InstallationService/PutInstallation" => Some(&[ROOT]),
+        "InstallationService/GetInstallation" => Some(&[ROOT, ANY_NODE, ANY_INVITATION]),
+        "InstallationService/PutInstallation" => Some(&[ROOT, ANY_INVITATION]),
         "InstallationService/RequestCertificate" => Some(&[ANY_NODE]),
         _ => None,
     }
@@ -536,6 +552,7 @@ pub(crate) fn check_certificate_name(method: &str, name: Option<&Name>) -> Optio
     let allowed = certificate_names(method)?;
     let is_allowed = name.is_some_and(|name| match name.kind {
         NameKind::Node => allowed.contains(&ANY_NODE),
+        _ if invited_node(&name.to_string()).is_some() => allowed.contains(&ANY_INVITATION),
         _ => allowed.contains(&ROOT) && name.to_string() == ROOT,
     });
     Some(is_allowed.then_some(()).ok_or_else(|| {

@@ -285,6 +285,7 @@ impl Access {
         })?;
         let admitted = match &peer.proof {
             Authentication::Claimed => Ok(()),
+            _ if peer.is_stranger && path != members::BEAT => Err(members::stranger_refusal()),
             _ if methods::is_public(path) => Ok(()),
             Authentication::Nobody => Err(status::denied(
                 Code::Unauthenticated,

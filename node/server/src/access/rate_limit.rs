@@ -160,6 +160,7 @@ mod tests {
         Peer {
             address: None,
             encrypted: true,
+            is_stranger: false,
             proof: Authentication::Proved(name.parse().unwrap()),
         }
     }

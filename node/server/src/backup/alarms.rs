@@ -12,7 +12,7 @@ use portcullis_domain::detail;
 use portcullis_domain::detail::Detail;
 use portcullis_domain::id::NodeId;
 use portcullis_domain::ledger::Ledger;
-use portcullis_identity::backup_key::{BACKUP_KEY_FILE, BackupKey};
+use portcullis_identity::backup_key::{BACKUP_KEY_FILE, BackupKeys};
 use tokio_util::sync::CancellationToken;
 
 use super::status::{ERASURE_BLOCKED_FILE, FAILURE_FILE, STORED_FILE};
@@ -69,7 +69,7 @@ fn key_cause(disk: &dyn Disk, data_dir: &Path, node: NodeId, needs_key: bool) ->
         return Ok(None);
     }
     let key = read_text(disk, &data_dir.join(BACKUP_KEY_FILE))?;
-    Ok(match key.and_then(|text| text.parse::<BackupKey>().ok()) {
+    Ok(match key.and_then(|text| text.parse::<BackupKeys>().ok()) {
         Some(key) => (!key.is_confirmed).then(|| detail!("backup-key-unconfirmed", node)),
         None => needs_key.then(|| detail!("backup-not-encrypted", node)),
     })

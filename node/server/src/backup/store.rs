@@ -49,7 +49,7 @@ use object_store::path::Path as Key;
 use object_store::{ObjectMeta, ObjectStore, ObjectStoreExt as _};
 use portcullis_config::ArchiveSection;
 use portcullis_domain::id::{ClusterId, Digest};
-use portcullis_identity::backup_key::BackupKey;
+use portcullis_identity::backup_key::BackupKeys;
 
 pub use self::backup_record::BackupRecord;
 use self::backup_record::{FORMAT_FILES, RecordError};
@@ -112,7 +112,7 @@ pub struct Store {
     url: String,
     remote: bool,
     objects: Arc<dyn ObjectStore>,
-    key: Option<BackupKey>,
+    keys: Mutex<Option<BackupKeys>>,
     protection: Mutex<Protection>,
 }
 
@@ -132,7 +132,7 @@ impl Store {
             url: url.to_owned(),
             remote: crate::archive::is_remote(&section, std::env::vars()),
             objects,
-            key: None,
+            keys: Mutex::default(),
             protection: Mutex::default(),
         })
     }

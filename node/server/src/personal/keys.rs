@@ -1,13 +1,14 @@
 //! The keys that nodes keep outside the store, because no backup may hold them. Nodes fetch them from each other.
 //!
 //! The wrapping key encrypts the log's signing key. `portcullis setup` writes it into the data directory. A cluster
-//! without setup has none, because nothing would bring it back after a restore. The backup key encrypts backups.
+//! without setup has none, because nothing would bring it back after a restore. The backup keys encrypt backups.
 
-use std::io::ErrorKind;
 use std::time::Duration;
 
+use portcullis_domain::id::NodeId;
+use portcullis_domain::ledger::Ledger;
 use portcullis_identity::authority::replace_secret;
-use portcullis_identity::backup_key::BackupKey;
+use portcullis_identity::backup_key::{BackupKeys, Era};
 use portcullis_identity::recovery_key::{RecoveryKey, WRAPPING_KEY_FILE};
 
 use super::PersonalData;
@@ -35,25 +36,26 @@ impl PersonalData {
         Some(key)
     }
 
-    pub(super) fn local_backup_key(&self) -> Option<BackupKey> {
-        BackupKey::load(self.0.real_data_dir.as_ref()?).ok()?
+    pub(super) fn local_backup_key(&self) -> Option<BackupKeys> {
+        BackupKeys::load(self.0.real_data_dir.as_ref()?).ok()?
     }
 
-    /// Stores another member's backup key if that is newer or confirmed, or if this node's is missing or damaged.
+    /// Returns whether a node was removed. It then neither gets nor gives backup keys.
+    pub(super) fn is_removed(&self, node: NodeId) -> bool {
+        let is_removed = |ledger: &Ledger| ledger.enrolment(node).is_some_and(|enrolment| enrolment.removed);
+        self.0.consensus.with_ledger(is_removed)
+    }
+
+    /// Adds the other members' backup keys to this node's.
     async fn update_backup_key(&self) {
         let Some(data_dir) = &self.0.real_data_dir else { return };
-        for key in self.0.peers.fetch_backup_keys().await {
-            let is_better = match BackupKey::load(data_dir) {
-                Ok(own) => own.is_none_or(|own| key.supersedes(&own)),
-                // Root has just written the file if the node may not read it yet.
-                Err(error) => error.kind() != ErrorKind::PermissionDenied,
-            };
-            match is_better.then(|| key.save(data_dir)) {
-                Some(Ok(())) => {
-                    tracing::info!(id = key.id(), key.is_confirmed, "took the backup key of another member")
-                }
-                Some(Err(error)) => tracing::warn!(%error, "the backup key was not stored"),
-                None => {}
+        for (node, mut keys) in self.0.peers.fetch_backup_keys().await {
+            // In this order, a removal in between lets no key of the next era through.
+            keys.drop_later_than(self.0.consensus.with_ledger(Era::of));
+            match (!self.is_removed(node)).then(|| keys.add_to(data_dir)) {
+                Some(Ok(true)) => tracing::info!(%node, %keys.public_half, "took the backup keys of another member"),
+                Some(Err(error)) => tracing::warn!(%error, "the backup keys were not stored"),
+                _ => {}
             }
         }
     }

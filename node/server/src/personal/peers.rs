@@ -11,7 +11,7 @@ use portcullis_consensus::{Connector, Consensus};
 use portcullis_domain::id::{ClusterId, Digest, NodeId};
 use portcullis_domain::mutant;
 use portcullis_domain::replica_placement::Layout;
-use portcullis_identity::backup_key::BackupKey;
+use portcullis_identity::backup_key::BackupKeys;
 use portcullis_identity::recovery_key::RecoveryKey;
 use portcullis_personal::{Lookup, Record};
 use portcullis_proto::internal::v1 as pb;
@@ -279,20 +279,21 @@ impl Peers {
 
     /// Returns the wrapping key of the first peer that responds with one.
     pub(super) async fn fetch_wrapping_key(&self) -> Option<RecoveryKey> {
-        self.fetch_keys().await.iter().find_map(|keys| keys.key.parse().ok())
-    }
-
-    /// Returns the backup key of each peer that responds with one.
-    pub(super) async fn fetch_backup_keys(&self) -> Vec<BackupKey> {
         let responses = self.fetch_keys().await;
-        Vec::from_iter(responses.iter().filter_map(|keys| keys.backup_key.parse().ok()))
+        responses.iter().find_map(|(_, keys)| keys.key.parse().ok())
     }
 
-    async fn fetch_keys(&self) -> Vec<pb::GetWrappingKeyResponse> {
+    /// Returns the backup keys of each peer that responds with some.
+    pub(super) async fn fetch_backup_keys(&self) -> Vec<(NodeId, BackupKeys)> {
+        let responses = self.fetch_keys().await.into_iter();
+        Vec::from_iter(responses.filter_map(|(node, keys)| Some((node, keys.backup_key.parse().ok()?))))
+    }
+
+    async fn fetch_keys(&self) -> Vec<(NodeId, pb::GetWrappingKeyResponse)> {
         let requests = self.all().into_iter().map(|mut peer| async move {
             let request = request_with_cluster_id(self.cluster, pb::GetWrappingKeyRequest {});
             let response = timeout(self.response_timeout(peer.node), peer.client.get_wrapping_key(request)).await;
-            Some(response.ok()?.ok()?.into_inner())
+            Some((peer.node, response.ok()?.ok()?.into_inner()))
         });
         Vec::from_iter(futures::future::join_all(requests).await.into_iter().flatten())
     }

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use futures::stream::{self, BoxStream};
 use futures::{StreamExt as _, TryStreamExt as _};
+use portcullis_domain::access::Name;
 use portcullis_personal::{CONTENT_MAX, Lookup};
 use portcullis_proto::internal::v1 as pb;
 use portcullis_proto::internal::v1::personal_records_server::PersonalRecords;
@@ -12,6 +13,7 @@ use tonic::{Request, Response, Status, Streaming};
 
 use super::peers::{CLUSTER_ID_HEADER, MAX_IDS_PER_REQUEST};
 use super::{PersonalData, pieces, unavailable};
+use crate::access::Caller;
 
 /// A newtype, because the service's method names clash with those of `PersonalData`.
 pub(crate) struct ReplicaService(pub(crate) PersonalData);
@@ -117,9 +119,13 @@ impl PersonalRecords for ReplicaService {
     ) -> Result<Response<pb::GetWrappingKeyResponse>, Status> {
         self.check_cluster(&request)?;
         let key = self.0.local_wrapping_key().map(|key| key.to_string());
+        // Read first: a key that follows a removal is stored only after this node has seen that removal.
+        let backup_keys = self.0.local_backup_key().map(|keys| keys.to_string());
+        let caller = Caller::from_request(&request).proved_name().and_then(Name::node);
+        let is_removed = caller.is_some_and(|node| self.0.is_removed(node));
         Ok(Response::new(pb::GetWrappingKeyResponse {
             key: key.unwrap_or_default(),
-            backup_key: self.0.local_backup_key().map(|key| key.to_string()).unwrap_or_default(),
+            backup_key: backup_keys.filter(|_| !is_removed).unwrap_or_default(),
         }))
     }
 }

@@ -2,6 +2,7 @@
 
 use portcullis_config::NodeConfig;
 use portcullis_domain::readiness::NotReady;
+use portcullis_identity::authority::ISSUED_FILE;
 use tokio::sync::watch;
 use tonic_health::server::HealthReporter;
 
@@ -27,7 +28,7 @@ pub(super) fn start(
     let (heartbeats, stop) = (&peers.heartbeats, &startup.stop);
     let tasks = heartbeats.tasks();
     start_registration(startup, peers, configs);
-    start_credentials(startup, tasks);
+    start_credentials(startup, tasks, personal);
     start_maintenance(startup, peers, personal);
     let (ready, readiness) = watch::channel(Err(NotReady::Starting));
     supervise!(
@@ -114,7 +115,7 @@ fn start_registration(startup: &Startup, peers: &Peers, configs: &watch::Receive
 }
 
 /// Grants the first administrator's role, and reloads the node's certificate.
-fn start_credentials(startup: &Startup, tasks: &Tasks) {
+fn start_credentials(startup: &Startup, tasks: &Tasks, personal: &PersonalData) {
     let Startup {
         config,
         platform,
@@ -134,6 +135,17 @@ fn start_credentials(startup: &Startup, tasks: &Tasks) {
         );
     }
     if let Some(identity) = identity {
+        let own_list = &(config.tls.as_ref()).and_then(|tls| Some(tls.revoked.as_ref()?.with_file_name(ISSUED_FILE)));
+        supervise!(
+            tasks,
+            "certificate-register",
+            stop,
+            [identity, own_list, consensus, personal],
+            async move {
+                let follow = super::register::follow(identity, own_list, node, consensus, personal);
+                stop.run_until_cancelled(Box::pin(follow)).await;
+            }
+        );
         supervise!(
             tasks,
             "certificate-reload",

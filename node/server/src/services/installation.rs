@@ -1,9 +1,10 @@
 //! The installation service: stores what `portcullis setup` shares between machines, and passes on certificate requests.
 
+use portcullis_domain::access::Name;
 use portcullis_domain::command::{CommandBody, ExternalCommand};
 use portcullis_domain::id::{NodeId, Principal};
 use portcullis_domain::ledger::Ledger;
-use portcullis_domain::roster::node_removed_refusal;
+use portcullis_domain::roster::{node_id_used_refusal, node_removed_refusal};
 use portcullis_personal::Record;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::installation_service_server::InstallationService;
@@ -12,12 +13,22 @@ use portcullis_wire::{installation, status, webhook};
 use tonic::{Request, Response, Status};
 
 use super::{GrpcServices, READ_RETRY_DELAY, RpcContext};
+use crate::access::methods::invited_node;
 use crate::personal::Kind;
 
 /// Refuses a removed node. Its timer may go on calling for ever, so this is no security event.
 fn check_not_removed(ledger: &Ledger, node: Option<NodeId>) -> Result<(), Status> {
     match node.filter(|node| ledger.enrolment(*node).is_some_and(|enrolment| enrolment.removed)) {
         Some(node) => Err(status::refused(&node_removed_refusal(node))),
+        None => Ok(()),
+    }
+}
+
+/// Refuses a token whose node has joined.
+fn check_unused(ledger: &Ledger, name: &Name) -> Result<(), Status> {
+    let has_joined = |node: &NodeId| ledger.enrolment(*node).is_some() || ledger.nodes().any(|(used, _)| used == *node);
+    match invited_node(&name.to_string()).filter(has_joined) {
+        Some(node) => Err(status::refused(&node_id_used_refusal(node))),
         None => Ok(()),
     }
 }
@@ -43,12 +54,10 @@ impl InstallationService for GrpcServices {
         request: Request<pb::GetInstallationRequest>,
     ) -> Result<Response<pb::GetInstallationResponse>, Status> {
         let (core, rpc) = (&self.core, RpcContext::from_request(&self.core, &request));
-        let node = rpc
-            .caller
-            .require_certificate("InstallationService/GetInstallation")?
-            .node();
+        let name = rpc.caller.require_certificate("InstallationService/GetInstallation")?;
         let view = core.read_ledger(pb::Consistency::Quorum.into(), &rpc).await?.view;
-        check_not_removed(&view.ledger, node)?;
+        check_not_removed(&view.ledger, name.node())?;
+        check_unused(&view.ledger, name)?;
         let record = view.ledger.installation_record();
         let content = match record {
             Some(id) => core.personal.get(id).await?.found(),
@@ -72,6 +81,7 @@ impl InstallationService for GrpcServices {
     ) -> Result<Response<pb::PutInstallationResponse>, Status> {
         let (rpc, request) = (RpcContext::from_request(&self.core, &request), request.into_inner());
         let name = rpc.caller.require_certificate("InstallationService/PutInstallation")?;
+        self.core.consensus.with_ledger(|ledger| check_unused(ledger, name))?;
         let version = request.expected_version.saturating_add(1);
         // Derive the salt from the request id, so that a retry produces the same command.
         let salt = webhook::derive_secret_salt(request.context.as_ref());

@@ -16,7 +16,7 @@ use serde_json::json;
 
 use self::cluster::ClusterSpec;
 use crate::failure::{Exit, Failure};
-use crate::installation::{Installation, RECOVERY_KEY, shared_config_for_ca};
+use crate::installation::{Installation, shared_config_for_ca};
 use crate::invitation::{Invitation, parse_listen_address};
 use crate::output::{Output, print_stderr};
 
@@ -196,23 +196,14 @@ pub(crate) fn run(output: &mut Output, command: PkiCommand) -> Result<Exit, Fail
         | PkiCommand::Revoke { dir, .. } => Installation::of_ca(dir),
         _ => None,
     };
-    let Some(installation) = installation.filter(|installation| installation.config_path(RECOVERY_KEY).exists()) else {
+    let Some(installation) = installation.filter(Installation::is_full_member) else {
         return execute(output, command, false);
     };
     let lock = installation.lock_ca();
     let lock = lock.map_err(|error| Failure::new(Exit::Error, format!("{error:#}")).with_field("--dir"))?;
     let exit = execute(output, command, true)?;
     drop(lock);
-    // The change must not be lost with this machine, so it does not wait for the next renewal.
-    let renewal = std::env::current_exe().and_then(|program| {
-        let mut renewal = std::process::Command::new(program);
-        renewal.args(installation.renewal_arguments()).arg("--output=json");
-        renewal.stderr(std::process::Stdio::inherit()).output()
-    });
-    let result = renewal
-        .ok()
-        .and_then(|output| serde_json::from_slice::<serde_json::Value>(&output.stdout).ok());
-    if result.is_none_or(|result| result["stored"] != true) {
+    if installation.renew_now()["stored"] != true {
         print_stderr("The cluster does not have this change yet; `portcullis setup --renew` tries again.");
     }
     Ok(exit)
@@ -340,7 +331,7 @@ fn execute(output: &mut Output, command: PkiCommand, is_shared: bool) -> Result<
                 first: false,
                 standby,
                 shared_config,
-                recovery_key: None,
+                full_member: false,
             };
             write_secret(&to, &invitation.encode())?;
             let token = to.display();

@@ -11,7 +11,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use anyhow::Context as _;
 use portcullis_consensus::ReferencedReadings;
-use portcullis_identity::backup_key::{BACKUP_KEY_FILE, BackupKey};
+use portcullis_identity::backup_key::{BACKUP_KEY_FILE, BackupKeys};
 use portcullis_server::backup::store::{BackupRecord, Catalog, Store, UploadReport};
 use portcullis_server::backup::{self, Backup, MissingPersonalRecords};
 use serde_json::{Value, json};
@@ -129,7 +129,7 @@ impl SourceArgs {
     pub(crate) async fn find_in_store(
         &self,
         scratch: &Path,
-        key: Option<BackupKey>,
+        key: Option<BackupKeys>,
     ) -> Result<Option<(Store, BackupRecord, TempDir)>, Failure> {
         let Some(url) = store_url(&self.from) else {
             if self.backup.is_some() {
@@ -149,7 +149,7 @@ impl SourceArgs {
     }
 
     /// Returns the backup as a local directory. A backup in a store is first downloaded into `scratch`.
-    async fn fetch(&self, scratch: &Path, key: Option<BackupKey>) -> Result<LocalBackup, Failure> {
+    async fn fetch(&self, scratch: &Path, key: Option<BackupKeys>) -> Result<LocalBackup, Failure> {
         let Some((store, record, work_dir)) = self.find_in_store(scratch, key).await? else {
             return Ok(LocalBackup {
                 directory: self.from.clone(),
@@ -490,7 +490,7 @@ pub(crate) async fn list(output: &mut Output, url: &str) -> Result<Exit, Failure
                     describe_stored_readings(record),
                     describe_personal_data(record.personal_gap),
                     record.cluster.clone(),
-                    record.key_id.clone().unwrap_or_else(|| "not encrypted".to_owned()),
+                    (record.key_id.as_ref()).map_or_else(|| "not encrypted".to_owned(), |id| format!("{id:.16}")),
                 ]
             };
             match backups.is_empty() && !layout.is_csv() {

@@ -140,8 +140,15 @@ pub(crate) async fn restore(output: &mut Output, args: &RestoreArgs) -> Result<E
     };
     let mut backup = restored.map_err(|error| to_failure(&error))?;
     let mut personal_data_sources = Vec::new();
-    if let Some(key) = key {
-        key.save(&data_dir).map_err(|error| to_failure(&error.into()))?;
+    if let Some(mut keys) = key {
+        if let Some(store) = &store {
+            let backups = store.list().await.unwrap_or_default();
+            backups
+                .iter()
+                .flat_map(|backup| &backup.key_id)
+                .for_each(|id| keys.keep(id));
+        }
+        keys.add_to(&data_dir).map_err(|error| to_failure(&error.into()))?;
     }
     if let Some(store) = &store {
         let fill_result = store.fill_missing_records(&mut backup, &data_dir, &scratch).await;

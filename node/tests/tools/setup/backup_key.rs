@@ -65,7 +65,6 @@ async fn a_backup_reveals_nothing_and_restores_only_with_the_key_that_setup_asks
         ("", "give your copy"),
         ("--recovery-key other.txt", "another recovery key"),
         ("--recovery-key site/config/recovery.key", "lost with this machine"),
-        ("--replace", "root can read it"),
     ] {
         let refusal = office
             .try_run(&format!("cluster backup-key {option}"))

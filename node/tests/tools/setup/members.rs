@@ -70,18 +70,18 @@ impl Pair {
 }
 
 impl Installation {
-    fn endpoint(&self) -> String {
+    pub(super) fn endpoint(&self) -> String {
         format!("127.0.0.1:{}", self.port)
     }
 
     /// Puts a token for `machine` into its `member.token`.
-    async fn invite(&self, machine: &Self, options: &str) {
+    pub(super) async fn invite(&self, machine: &Self, options: &str) {
         let invite = format!("setup --dir site --invite {} {options}", machine.endpoint());
         let token = self.path(self.run(&invite).await["file"].as_str().unwrap());
         std::fs::rename(token, machine.path("member.token")).unwrap();
     }
 
-    fn read(&self, name: &str) -> String {
+    pub(super) fn read(&self, name: &str) -> String {
         std::fs::read_to_string(self.path(name)).unwrap()
     }
 
@@ -184,6 +184,8 @@ async fn an_added_node_becomes_a_plain_member_that_is_renewed_and_then_a_full_on
         leaf.validity().ends < SystemTime::now() + DAY * 30
     };
     assert!(is_due());
+    std::fs::copy(&certificate, first.path("from-token.pem")).unwrap();
+    first.run("--identity from-token.pem lane ls").await;
     let setup = added.setup_without_port("").await;
     assert_eq!(added.summary["node"], 2);
     assert!(!added.path(CA_DIR).exists() && !added.path("site/config/recovery.key").exists());
@@ -201,6 +203,9 @@ async fn an_added_node_becomes_a_plain_member_that_is_renewed_and_then_a_full_on
     assert!(refusal.contains("--recovery-key"), "{refusal}");
     let setup = added.setup_without_port("").await;
     first.wait_for("status", |status| status["health"] == "healthy").await;
+    added.exchange().await;
+    first.exchange().await;
+    first.wait_until_rejected(&first, "from-token.pem").await;
     stop(setup).await;
     first.exchange().await;
 

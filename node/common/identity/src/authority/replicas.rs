@@ -4,18 +4,24 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
+use aws_lc_rs::digest::{SHA256, digest};
 use portcullis_domain::access::Name;
 use rcgen::{KeyPair, PKCS_ECDSA_P256_SHA256, PublicKeyData, SignatureAlgorithm};
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::PemObject as _;
 use x509_cert::der::Decode as _;
 use x509_cert::spki::SubjectPublicKeyInfoOwned;
 
 use super::{
-    Authority, CRL_FILE, ISSUED_FILE, REVOKED_SERIALS_FILE, append, crl_number, file_error, new_key, write_secret,
+    Authority, CRL_FILE, ISSUED_FILE, IssuanceRecord, IssuedCertificate, REVOKED_SERIALS_FILE, append, crl_number,
+    file_error, new_key, write_secret,
 };
 use crate::files::FileError;
+use crate::register::serial_of;
 
 /// The length of an uncompressed P-256 point.
 const PUBLIC_KEY_BYTES: usize = 65;
+const KEY_DIGEST_BYTES: usize = 16;
 
 /// The contents of a CA's lists.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -79,6 +85,66 @@ impl Authority {
         Ok(())
     }
 
+    /// Returns the record of the certificate in `pem`, unless its key is revoked.
+    fn unrevoked_record(&self, pem: &str) -> Result<Option<IssuanceRecord>, FileError> {
+        let leaf = CertificateDer::from_pem_slice(pem.as_bytes()).ok();
+        let serial = leaf.and_then(|der| Some(serial_of(&x509_cert::Certificate::from_der(&der).ok()?)));
+        let records = self.records()?;
+        let own = records.iter().find(|record| Some(&record.serial) == serial.as_ref());
+        let is_revoked = |own: &IssuanceRecord| {
+            own.revoked || (own.key.is_some() && records.iter().any(|other| other.revoked && other.key == own.key))
+        };
+        Ok(own.filter(|own| !is_revoked(own)).cloned())
+    }
+
+    /// Returns whether the certificate in `pem` is recorded as that of the full member with the node id `member`.
+    pub fn is_held_by(&self, pem: &str, member: u64) -> Result<bool, FileError> {
+        let record = self.unrevoked_record(pem)?;
+        Ok(record.is_some_and(|record| record.member == Some(member)))
+    }
+
+    /// Issues a certificate for a full member's own node or services. It keeps the key of the `present` one, so that
+    /// nodes which were switched off for months accept each other.
+    pub fn issue_to_member(
+        &self,
+        name: &Name,
+        hosts: &[String],
+        lifetime: Duration,
+        member: u64,
+        present: &str,
+    ) -> Result<IssuedCertificate, FileError> {
+        let record = self.unrevoked_record(present)?;
+        let record = record.filter(|record| record.name == name.to_string());
+        let kept = record.and_then(|_| KeyPair::from_pem(present).ok());
+        let key = kept.map_or_else(|| new_key(&self.folder), Ok)?;
+        let mut issued = self.certify(name, hosts, lifetime, &key, Some(member))?;
+        issued.pem.insert_str(0, &key.serialize_pem());
+        Ok(issued)
+    }
+
+    /// Revokes what these members hold for their services. Their nodes may still hand over data.
+    pub fn revoke_held_by(&self, members: &BTreeSet<u64>) -> Result<(), FileError> {
+        let records = self.records()?;
+        let is_due = |record: &&IssuanceRecord| {
+            let member = record.key.as_ref().and_then(|key| latest_member(&records, key));
+            !record.revoked && !is_node(record) && member.is_some_and(|member| members.contains(&member))
+        };
+        match Vec::from_iter(records.iter().filter(is_due).cloned()).as_slice() {
+            [] => Ok(()),
+            due => self.revoke_records(due).map(drop),
+        }
+    }
+
+    /// Revokes the other keys of the name that the certificate in `pem` has.
+    pub fn revoke_other_keys(&self, pem: &str) -> Result<(), FileError> {
+        let Some(kept) = self.unrevoked_record(pem)? else {
+            return Ok(());
+        };
+        let mut records = self.records()?;
+        records.retain(|record| record.name == kept.name && record.key != kept.key && !record.revoked);
+        self.revoke_records(&records).map(drop)
+    }
+
     /// Certifies a P-256 key, given as DER `SubjectPublicKeyInfo`, with the hosts and lifetime of `name`'s latest certificate.
     /// Returns the certificate and the CA's, in PEM format. Fails if that latest certificate is revoked.
     pub fn renew_for_key(&self, name: &Name, public_key: &[u8], min_lifetime: Duration) -> Result<String, FileError> {
@@ -91,9 +157,24 @@ impl Authority {
         let key = key.filter(|key| key.0.len() == PUBLIC_KEY_BYTES && key.subject_public_key_info() == public_key);
         let key = key.ok_or_else(|| file_error(&self.folder, format!("the request of {name} has no P-256 key")))?;
         Ok(self
-            .certify(name, &last.hosts, last.lifetime.max(min_lifetime), &key)?
+            .certify(name, &last.hosts, last.lifetime.max(min_lifetime), &key, None)?
             .pem)
     }
+}
+
+/// Returns how the CA's list names the key with this DER `SubjectPublicKeyInfo`.
+pub(crate) fn key_digest(public_key: &[u8]) -> String {
+    hex::encode(&digest(&SHA256, public_key).as_ref()[..KEY_DIGEST_BYTES])
+}
+
+/// Returns the member that holds a key. A machine that rejoins keeps its keys under a higher id.
+pub(crate) fn latest_member(records: &[IssuanceRecord], key: &str) -> Option<u64> {
+    let with_key = records.iter().filter(|record| record.key.as_deref() == Some(key));
+    with_key.max_by_key(|record| (record.ends, record.member))?.member
+}
+
+pub(crate) fn is_node(record: &IssuanceRecord) -> bool {
+    record.name.starts_with("node/")
 }
 
 /// Returns the private key in `file` as PEM, and its DER `SubjectPublicKeyInfo`. Creates the key if it is missing.

@@ -135,10 +135,12 @@ async fn quarantine(inventory: &Inventory<'_>, root: &str) -> anyhow::Result<()>
 }
 
 impl Store {
-    /// Lists the plain pieces, and those that the store's key opens.
+    /// Lists the plain pieces, and those that the store's keys open.
     async fn access_log_keys(&self, backup: &BackupRecord) -> anyhow::Result<Vec<String>> {
         let mut keys = Vec::new();
-        for key_id in BTreeSet::from([None, self.key_id()]) {
+        let mut roots = self.roots(&backup.cluster).await?;
+        roots.retain(|id| id.iter().all(|id| self.key_named(id).is_ok()));
+        for key_id in roots {
             let folder = format!("{}/{DIRECTORY}", root_of(&backup.cluster, key_id.as_deref()));
             keys.extend(self.objects_under(&folder).await?.into_keys());
         }

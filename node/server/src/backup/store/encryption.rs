@@ -4,12 +4,15 @@
 //! therefore overwrites nothing, and an object's name says which key it needs.
 
 use std::path::Path;
+use std::sync::{MutexGuard, PoisonError};
 
 use anyhow::{Context as _, bail};
 use bytes::Bytes;
 use object_store::path::Path as Key;
-use portcullis_identity::backup_key::BackupKey;
-use portcullis_identity::recovery_key::OVERHEAD_BYTES;
+use portcullis_domain::ledger::Ledger;
+use portcullis_domain::version::Rule;
+use portcullis_identity::backup_key::{BackupKeys, Era};
+use portcullis_identity::recovery_key::{OVERHEAD_BYTES, RecoveryKey};
 
 use super::backup_record::KEY_PREFIX;
 use super::{BackupRecord, Store};
@@ -26,33 +29,56 @@ pub(super) fn stored_size(name: &str, length: usize) -> u64 {
 }
 
 impl Store {
-    /// Sets the key with which backups are encrypted and read.
+    /// Sets the keys with which backups are encrypted and read.
     #[must_use]
-    pub fn with_key(self, key: Option<BackupKey>) -> Self {
-        Self { key, ..self }
+    pub fn with_key(self, keys: Option<BackupKeys>) -> Self {
+        *self.keys() = keys;
+        self
     }
 
-    /// Uses the key of the node in `data_dir`.
+    /// Uses the keys of the node in `data_dir`.
     ///
     /// # Errors
-    /// Fails if the node has a key that cannot be read.
+    /// Fails if the node has keys that cannot be read.
     pub fn with_key_of(self, data_dir: &Path) -> anyhow::Result<Self> {
-        Ok(self.with_key(BackupKey::load(data_dir)?))
+        Ok(self.with_key(BackupKeys::load(data_dir)?))
     }
 
-    pub(super) fn key_id(&self) -> Option<String> {
-        self.key.as_ref().map(BackupKey::id)
+    pub(super) fn keys(&self) -> MutexGuard<'_, Option<BackupKeys>> {
+        self.keys.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns the ID of the key for a backup of `ledger`, or `None` for a plain one. The first backup after a member's
+    /// removal creates the key, so none can have a key that this member knows.
+    pub(super) fn choose_key(&self, data_dir: &Path, ledger: &Ledger, now_ms: u64) -> anyhow::Result<Option<String>> {
+        let (mut keys, era) = (self.keys(), Era::of(ledger));
+        // Until the upgrade is finished, the previous release must be able to read the store.
+        let Some(keys) = keys
+            .as_mut()
+            .filter(|_| ledger.is_rule_active(Rule::BackupsAreEncrypted))
+        else {
+            return Ok(None);
+        };
+        if let Some(id) = keys.current(era) {
+            return Ok(Some(id.to_owned()));
+        }
+        let id = keys.create(era, now_ms);
+        let id =
+            id.context("the recovery key's public half is invalid; run `portcullis cluster backup-key --replace`")?;
+        keys.add_to(data_dir).context("storing a new backup key")?;
+        Ok(Some(id))
     }
 
     /// Returns whether deleting older backups could leave only ones that nobody can open.
     pub(super) fn has_unconfirmed_key(&self) -> bool {
-        self.key.as_ref().is_some_and(|key| !key.is_confirmed)
+        self.keys().as_ref().is_some_and(|keys| !keys.is_confirmed)
     }
 
-    fn key_named(&self, id: &str) -> anyhow::Result<&BackupKey> {
-        match &self.key {
-            Some(key) if key.id() == id => Ok(key),
-            Some(_) => bail!(
+    pub(super) fn key_named(&self, id: &str) -> anyhow::Result<RecoveryKey> {
+        let found = self.keys().as_ref().map(|keys| keys.get(id));
+        match found {
+            Some(Some(key)) => Ok(key),
+            Some(None) => bail!(
                 "the backup in {} is encrypted for another recovery key; give the one from its time with --recovery-key FILE",
                 self.url
             ),
@@ -73,8 +99,9 @@ impl Store {
     /// # Errors
     /// Fails if the store cannot be read, or its newest backup needs another key and no other encrypted one is readable.
     pub async fn list_readable(&self) -> anyhow::Result<Vec<BackupRecord>> {
-        let (mut backups, key_id) = (self.list().await?, self.key_id());
-        if key_id.is_none() || backups.iter().all(|backup| backup.key_id != key_id) {
+        let mut backups = self.list().await?;
+        let mut ids = backups.iter().filter_map(|backup| backup.key_id.as_deref());
+        if ids.all(|id| self.key_named(id).is_err()) {
             backups.last().map_or(Ok(()), |newest| self.check_key(newest))?;
         }
         backups.retain(|backup| self.check_key(backup).is_ok());
@@ -85,7 +112,7 @@ impl Store {
         let Some(id) = key_id_in(name) else {
             return Ok(content);
         };
-        let encrypted = self.key_named(id)?.encrypt(&content, name);
+        let encrypted = self.key_named(id)?.encrypt(&content, name.as_bytes());
         Ok(encrypted.with_context(|| format!("encrypting {name}"))?.into())
     }
 
@@ -94,7 +121,11 @@ impl Store {
         let Some(id) = key_id_in(name) else {
             return Ok(stored);
         };
-        Ok(self.key_named(id)?.decrypt(&stored, name).unwrap_or_default().into())
+        Ok(self
+            .key_named(id)?
+            .decrypt(&stored, name.as_bytes())
+            .unwrap_or_default()
+            .into())
     }
 
     /// Returns the key IDs of a cluster's roots. `None` is the plain root.

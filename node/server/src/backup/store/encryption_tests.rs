@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 use bytes::Bytes;
 use object_store::ObjectStoreExt as _;
 use portcullis_driver::build;
-use portcullis_identity::backup_key::BackupKey;
+use portcullis_identity::backup_key::BackupKeys;
 use portcullis_identity::recovery_key::RecoveryKey;
 
 use super::DAY_MS;
@@ -19,8 +19,8 @@ async fn plain_site() -> Site {
     site
 }
 
-fn new_key(is_confirmed: bool) -> Option<BackupKey> {
-    let mut key = BackupKey::derive(&RecoveryKey::generate(), None);
+fn new_key(is_confirmed: bool) -> Option<BackupKeys> {
+    let mut key = BackupKeys::new(RecoveryKey::generate().public_half(), 0);
     key.is_confirmed = is_confirmed;
     Some(key)
 }
@@ -62,19 +62,19 @@ async fn assert_newest_restores(site: &Site) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn plain_backups_stay_until_the_key_is_confirmed_and_their_access_logs_are_kept() {
-    let mut site = plain_site().await;
+    let site = plain_site().await;
     let plain = stored_objects(&site).await;
     assert_eq!(count_readable_objects(&site).await, 6);
     std::fs::remove_file(site.data_dir.path().join("looks/1970-01-01.jsonl")).unwrap();
 
-    site.store.key = new_key(false);
+    *site.store.keys() = new_key(false);
     let (report, _) = site.back_up(30 * DAY_MS).await;
     assert_eq!((report.pruned, report.lost_objects.len()), (0, 0));
     let both = stored_objects(&site).await;
     assert!(plain.iter().all(|(name, content)| both.get(name) == Some(content)));
     assert_newest_restores(&site).await;
 
-    site.store.key.as_mut().unwrap().is_confirmed = true;
+    site.store.keys().as_mut().unwrap().is_confirmed = true;
     assert_eq!(site.back_up(30 * DAY_MS + 1).await.0.pruned, 1);
     assert_eq!(count_readable_objects(&site).await, 0);
     let left = stored_objects(&site).await;
@@ -86,7 +86,7 @@ async fn plain_backups_stay_until_the_key_is_confirmed_and_their_access_logs_are
 async fn readings_that_only_plain_backups_have_are_encrypted_before_those_are_deleted() {
     for with_readings in [true, false] {
         let mut site = plain_site().await;
-        site.store.key = new_key(true);
+        *site.store.keys() = new_key(true);
         site.readings.pop_first();
         let backup = site
             .store
@@ -99,8 +99,8 @@ async fn readings_that_only_plain_backups_have_are_encrypted_before_those_are_de
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn encrypted_backups_are_incremental_and_repair_a_changed_object() {
-    let mut site = plain_site().await;
-    site.store.key = new_key(true);
+    let site = plain_site().await;
+    *site.store.keys() = new_key(true);
     site.back_up(1).await;
     let (report, _) = site.back_up(2).await;
     assert!(report.uploaded < 2000 && report.lost_objects.is_empty(), "{report:?}");
@@ -120,12 +120,12 @@ async fn encrypted_backups_are_incremental_and_repair_a_changed_object() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn without_its_key_a_store_is_neither_read_nor_continued_in_plain() {
-    let mut site = plain_site().await;
-    site.store.key = new_key(true);
+    let site = plain_site().await;
+    *site.store.keys() = new_key(true);
     let (record, scratch) = (site.back_up(1).await.0.stored, tempfile::tempdir().unwrap());
     let before = stored_objects(&site).await;
     for (key, cause) in [(new_key(true), "another recovery key"), (None, "give the recovery key")] {
-        site.store.key = key;
+        *site.store.keys() = key;
         let error = Box::pin(site.store.read_ledger(&record, scratch.path()))
             .await
             .err()
@@ -151,12 +151,12 @@ async fn without_its_key_a_store_is_neither_read_nor_continued_in_plain() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_replaced_key_starts_afresh_and_retires_the_former_backups_once_confirmed() {
     let mut site = plain_site().await;
-    site.store.key = new_key(true);
+    *site.store.keys() = new_key(true);
     site.back_up(1).await;
-    site.store.key = new_key(false);
+    *site.store.keys() = new_key(false);
     let (report, _) = site.back_up(2).await;
     assert_eq!((report.pruned, report.lost_objects.len()), (0, 0));
-    site.store.key.as_mut().unwrap().is_confirmed = true;
+    site.store.keys().as_mut().unwrap().is_confirmed = true;
     assert_eq!(
         site.back_up(3).await.0.pruned,
         0,

@@ -322,7 +322,7 @@ mod tests {
             url: "memory:///".to_owned(),
             remote: true,
             objects,
-            key: None,
+            keys: Mutex::default(),
             protection: Mutex::default(),
         };
         let cache = tempfile::tempdir().unwrap();

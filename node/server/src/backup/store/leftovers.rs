@@ -48,7 +48,7 @@ impl Store {
             {
                 continue;
             }
-            if !self.delete_cluster(&former.to_string()).await? {
+            if !self.delete_cluster(&former.to_string(), new_backup).await? {
                 self.protection_mut().unpruned = true;
                 return Ok(pruned);
             }
@@ -58,11 +58,11 @@ impl Store {
     }
 
     /// Deletes the records first, so that a protected backup stays restorable. Returns whether all is gone.
-    async fn delete_cluster(&self, cluster: &str) -> anyhow::Result<bool> {
+    async fn delete_cluster(&self, cluster: &str, new_backup: &BackupRecord) -> anyhow::Result<bool> {
         let records = self.objects_under(&format!("{cluster}/backups")).await?;
         let mut is_gone = delete_in_order(self, records.into_keys().collect()).await;
         for key_id in self.roots(cluster).await? {
-            is_gone = is_gone && self.delete_root(cluster, key_id.as_deref()).await?;
+            is_gone = is_gone && self.delete_root(cluster, key_id.as_deref(), new_backup).await?;
         }
         Ok(is_gone)
     }

@@ -96,7 +96,7 @@ pub(super) fn open(versioned: bool) -> (Arc<Bucket>, Store) {
         url: "memory:///".to_owned(),
         remote: true,
         objects: bucket.clone(),
-        key: None,
+        keys: std::sync::Mutex::default(),
         protection: Mutex::default(),
     };
     (bucket, store)

@@ -1,4 +1,4 @@
-//! Deletes the backups that are plain or have a replaced key, without losing what only they have.
+//! Deletes the backups that are plain or have an earlier key, without losing what only they have.
 
 use std::collections::BTreeSet;
 
@@ -34,12 +34,12 @@ impl Store {
                 continue;
             }
             let sole_copies = self.sole_readings(&root, new_backup, reader).await?;
-            if key_id.is_some() && !sole_copies.is_empty() {
+            if key_id.iter().any(|id| self.key_named(id).is_err()) && !sole_copies.is_empty() {
                 let cause = format!("{root}, which has another key and readings that the newest backup lacks");
                 self.protection_mut().delete_error.get_or_insert(cause);
             } else if self.copy_to_root(&sole_copies, &root, &new_backup.root()).await?
                 && delete_in_order(self, old.iter().map(|backup| backup.key()).collect()).await
-                && self.delete_root(cluster, key_id.as_deref()).await?
+                && self.delete_root(cluster, key_id.as_deref(), new_backup).await?
             {
                 pruned += old.len();
                 continue;
@@ -89,20 +89,25 @@ impl Store {
 
     /// Deletes a root whose records are gone, and returns whether that succeeded. Access logs are never pruned: plain
     /// ones move to the current key's root, and encrypted ones stay.
-    pub(super) async fn delete_root(&self, cluster: &str, key_id: Option<&str>) -> anyhow::Result<bool> {
+    pub(super) async fn delete_root(
+        &self,
+        cluster: &str,
+        key_id: Option<&str>,
+        new_backup: &BackupRecord,
+    ) -> anyhow::Result<bool> {
         let root = root_of(cluster, key_id);
         for folder in DATA_FOLDERS {
             if !self.delete_folder(&format!("{root}/{folder}")).await? {
                 return Ok(false);
             }
         }
-        let Some(own_id) = self.key_id().filter(|_| key_id.is_none()) else {
+        let Some(own_id) = new_backup.key_id.as_deref().filter(|_| key_id.is_none()) else {
             return Ok(true);
         };
         for folder in ["looks", "damaged"].map(|folder| format!("{root}/{folder}")) {
             let pieces = Vec::from_iter(self.objects_under(&folder).await?.into_keys());
             if !self
-                .copy_to_root(&pieces, &root, &root_of(cluster, Some(&own_id)))
+                .copy_to_root(&pieces, &root, &root_of(cluster, Some(own_id)))
                 .await?
                 || !self.delete_folder(&folder).await?
             {

@@ -9,7 +9,6 @@ use anyhow::{Context as _, bail, ensure};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use portcullis_consensus::{Disk as _, HistoryReader, StdDisk, StoredReadings};
 use portcullis_domain::id::{Digest, InspectionNo};
-use portcullis_domain::version::Rule;
 
 use super::backup_record::{FORMAT_DELTAS, FORMAT_ENCRYPTED, root_of};
 use super::baseline::Baseline;
@@ -82,12 +81,9 @@ impl Store {
         );
         let is_running = refresh_state(data_dir, cluster, node, || nodes.write_state_changes(node)).await?;
         let (reader, snapshot) = read_newest_state(data_dir, is_running).await?;
-        // Until the upgrade is finished, the previous release must be able to read the store.
-        let key_id = self
-            .key_id()
-            .filter(|_| reader.ledger().is_rule_active(Rule::BackupsAreEncrypted));
+        let key_id = self.choose_key(data_dir, reader.ledger(), now_ms)?;
         ensure!(
-            self.key.is_some() || catalog.backups.iter().all(|backup| backup.key_id.is_none()),
+            self.keys().is_some() || catalog.backups.iter().all(|backup| backup.key_id.is_none()),
             "the backups in {} are encrypted, and {node} has no backup key; start it beside another member, or run \
              `portcullis cluster backup-key --recovery-key FILE`",
             self.url

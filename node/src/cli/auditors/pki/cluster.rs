@@ -98,7 +98,7 @@ pub(super) fn create_credentials(
                 first: index == 0,
                 standby: false,
                 shared_config: None,
-                recovery_key: None,
+                full_member: false,
             }
             .encode(),
         };

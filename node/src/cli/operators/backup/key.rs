@@ -6,15 +6,16 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, anyhow, ensure};
 use portcullis_config::NodeConfig;
 use portcullis_domain::text_file;
-use portcullis_identity::backup_key::BackupKey;
+use portcullis_identity::backup_key::BackupKeys;
 use portcullis_identity::recovery_key::{RecoveryKey, WRAPPING_KEY_FILE};
 use serde_json::json;
 
 use super::{now_ms, restore_ownership, to_failure};
 use crate::cli::GlobalOptions;
 use crate::failure::{Exit, Failure};
-use crate::installation::{Installation, NODE_CONFIG, RECOVERY_KEY};
-use crate::output::Output;
+use crate::installation::{CA_DIRECTORY, Installation, NODE_CONFIG, RECOVERY_KEY};
+use crate::member_keys::add_public_half;
+use crate::output::{Output, print_stderr};
 
 const MAX_FILE_BYTES: u64 = 4096;
 
@@ -38,37 +39,32 @@ pub struct BackupKeyArgs {
     /// File with your copy of the recovery key, or - for standard input. Without it, you are asked to type the key.
     #[arg(long, value_name = "FILE")]
     recovery_key: Option<PathBuf>,
-    /// Create another recovery key, because the present one is lost. The next backup uploads everything again.
+    /// Create another recovery key, because the present one is lost or stolen. The next backup uploads everything again.
     #[arg(long, conflicts_with = "recovery_key")]
     replace: bool,
 }
 
 impl KeyArgs {
-    /// Returns the key of `--recovery-key`. Whoever gave it has it, so it is confirmed.
-    pub(crate) fn given(&self) -> Result<Option<BackupKey>, Failure> {
+    /// Returns the keys that `--recovery-key` gives.
+    pub(crate) fn given(&self) -> Result<Option<BackupKeys>, Failure> {
         let key = self.recovery_key.as_deref().map(read_recovery_key).transpose();
         let key = key.map_err(|error| to_failure(&error).with_field("--recovery-key"))?;
-        Ok(key.map(|key| confirmed(BackupKey::derive(&key, None))))
+        Ok(key.map(BackupKeys::of_recovery_key))
     }
 
     /// Like [`Self::given`], but defaults to the key of the node in `data_dir`, or else of this machine's node.
-    pub(crate) fn load(&self, global: &GlobalOptions, data_dir: Option<&Path>) -> Result<Option<BackupKey>, Failure> {
+    pub(crate) fn load(&self, global: &GlobalOptions, data_dir: Option<&Path>) -> Result<Option<BackupKeys>, Failure> {
         if let Some(key) = self.given()? {
             return Ok(Some(key));
         }
         Ok(match data_dir {
-            Some(data_dir) => BackupKey::load(data_dir).map_err(|error| to_failure(&error.into()))?,
+            Some(data_dir) => BackupKeys::load(data_dir).map_err(|error| to_failure(&error.into()))?,
             // A plain store needs no key, and an encrypted one asks for the option.
             None => data_dir_of(&default_config(global))
                 .ok()
-                .and_then(|own| BackupKey::load(&own).ok()?),
+                .and_then(|own| BackupKeys::load(&own).ok()?),
         })
     }
-}
-
-fn confirmed(mut key: BackupKey) -> BackupKey {
-    key.is_confirmed = true;
-    key
 }
 
 /// Reads a recovery key from a file, or from standard input if `file` is `-`.
@@ -110,53 +106,81 @@ pub(crate) fn run(global: &GlobalOptions, output: &mut Output, args: &BackupKeyA
     let config = args.config.clone().unwrap_or_else(|| default_config(global));
     let data_dir = args.data_dir.clone().map_or_else(|| data_dir_of(&config), Ok);
     let data_dir = data_dir.map_err(|error| to_failure(&error))?;
-    let (key, created) = next_key(args, &config, &data_dir).map_err(|error| to_failure(&error))?;
-    key.save(&data_dir).map_err(|error| to_failure(&error.into()))?;
+    let office = Installation::of_ca(&config.with_file_name(CA_DIRECTORY));
+    let office = office.filter(|office| office.is_full_member() && args.data_dir.is_none());
+    let created = change_keys(args, &config, &data_dir, office.as_ref()).map_err(|error| to_failure(&error))?;
     let created = created.map(|key| key.to_string());
     output.print_document(
-        || json!({ "key_id": key.id(), "confirmed": key.is_confirmed, "recovery_key": created }),
+        || json!({ "confirmed": created.is_none(), "recovery_key": created }),
         |_| match &created {
             Some(created) => format!(
                 "Write down this recovery key, and keep it away from the backups. It is shown only once:\n  {created}\n\
                  A restore needs it. Now run this command again, without --replace, and type the key from your copy."
             ),
-            None => {
-                "The recovery key is confirmed. The next backup deletes all plain backups, however recent.".to_owned()
-            }
+            None => "The recovery key is confirmed. Once any upgrade is finished, no machine keeps it, and the next \
+                     backup deletes all plain backups."
+                .to_owned(),
         },
     )?;
     restore_ownership(&data_dir)?;
+    if let Some(office) = office.filter(|_| !args.replace) {
+        // This deletes the machine's copy of the key.
+        office.renew_now();
+    }
     Ok(Exit::Ok)
 }
 
-/// Returns the node's next backup key, and its recovery key if that is new.
-fn next_key(args: &BackupKeyArgs, config: &Path, data_dir: &Path) -> anyhow::Result<(BackupKey, Option<RecoveryKey>)> {
+/// Creates, replaces or confirms the recovery key. Returns it if it is new.
+fn change_keys(
+    args: &BackupKeyArgs,
+    config: &Path,
+    data_dir: &Path,
+    office: Option<&Installation>,
+) -> anyhow::Result<Option<RecoveryKey>> {
     ensure!(
         data_dir.join("meta/node").exists(),
         "{} holds no node's data, or you may not read it; run this as root on a member",
         data_dir.display()
     );
-    let present = BackupKey::load(data_dir)?;
-    let has_setup = data_dir.join(WRAPPING_KEY_FILE).exists();
-    ensure!(
-        !has_setup || (present.is_some() && !args.replace),
-        "`portcullis setup` manages this office's keys. Run `portcullis setup --renew` on a full member, and then this \
-         command without --replace. If the recovery key is lost, root can read it there in {RECOVERY_KEY}"
-    );
+    let present = BackupKeys::load(data_dir)?;
     if args.replace || (present.is_none() && args.recovery_key.is_none()) {
+        if data_dir.join(WRAPPING_KEY_FILE).exists() {
+            let office = office.filter(|_| args.replace).context(
+                "`portcullis setup` manages this office's keys; run `portcullis setup --renew` on a full member, and then \
+                 this command there, without --data-dir",
+            )?;
+            return replace_in_office(office).map(Some);
+        }
         let created = RecoveryKey::generate();
-        let mut key = BackupKey::derive(&created, present.as_ref());
         // This node may not have the key that the other members have, and must supersede it all the same.
-        key.generation = key.generation.max(now_ms());
-        return Ok((key, Some(created)));
+        let generation = present.map_or(0, |present| present.generation.saturating_add(1));
+        BackupKeys::new(created.public_half(), generation.max(now_ms())).add_to(data_dir)?;
+        return Ok(Some(created));
     }
-    let copy = read_copy(args.recovery_key.as_deref(), config)?;
-    let key = present.unwrap_or_else(|| BackupKey::derive(&copy, None));
+    let copy = BackupKeys::of_recovery_key(read_copy(args.recovery_key.as_deref(), config)?);
     ensure!(
-        key.belongs_to(&copy),
-        "the backups are encrypted for another recovery key; check your copy. If the key is lost, --replace says what to do"
+        present.is_none_or(|present| present.public_half == copy.public_half),
+        "the backups are encrypted for another recovery key; check your copy. If the key is lost, run this with --replace"
     );
-    Ok((confirmed(key), None))
+    copy.add_to(data_dir)?;
+    Ok(None)
+}
+
+/// The members pass the new key's public half to their nodes once the stored installation can be opened with it.
+fn replace_in_office(office: &Installation) -> anyhow::Result<RecoveryKey> {
+    ensure!(
+        office.renew_now()["needs_recovery_key"] == false,
+        "--replace needs a quorum and a finished upgrade; see `portcullis status`. Before the upgrade is finished, root \
+         can read the key in {}",
+        office.config_path(RECOVERY_KEY).display()
+    );
+    let (created, lock) = (RecoveryKey::generate(), office.lock_renewal()?);
+    add_public_half(office, &created, now_ms())?;
+    drop(lock);
+    if office.renew_now()["stored"] != true {
+        print_stderr("The cluster does not have the new key yet; confirm it once `portcullis setup --renew` succeeds.");
+    }
+    Ok(created)
 }
 
 /// Reads the operator's own copy of the recovery key.

@@ -6,7 +6,7 @@ mod readings;
 
 use std::path::Path;
 
-use portcullis_identity::backup_key::BackupKey;
+use portcullis_identity::backup_key::BackupKeys;
 use serde::Serialize;
 use serde_json::json;
 
@@ -31,7 +31,7 @@ pub(crate) async fn import(
     cluster: &Cluster,
     output: &mut Output,
     from: &Path,
-    key: Option<BackupKey>,
+    key: Option<BackupKeys>,
 ) -> Result<Exit, Failure> {
     let personal_source = personal::Source::open(from, key.clone())
         .await

@@ -6,7 +6,7 @@ use std::path::Path;
 use bytes::Bytes;
 use portcullis_client::{Activity, PacedChannel, identity, request_with_timeout};
 use portcullis_domain::id::Digest;
-use portcullis_identity::backup_key::BackupKey;
+use portcullis_identity::backup_key::BackupKeys;
 use portcullis_proto::v1;
 use portcullis_proto::v1::privacy_service_client::PrivacyServiceClient;
 use portcullis_server::backup::PersonalRecords;
@@ -33,7 +33,7 @@ pub(super) enum Source {
 
 impl Source {
     /// Returns `None` for a directory without a personal data store.
-    pub(super) async fn open(from: &Path, key: Option<BackupKey>) -> anyhow::Result<Option<Self>> {
+    pub(super) async fn open(from: &Path, key: Option<BackupKeys>) -> anyhow::Result<Option<Self>> {
         let Some(url) = store_url(from) else {
             let records = PersonalRecords::open(from, &std::env::temp_dir())?;
             return Ok(records.map(|records| Self::Directory(Box::new(records))));

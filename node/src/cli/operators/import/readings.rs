@@ -8,7 +8,7 @@ use bytes::Bytes;
 use portcullis_client::{Activity, PacedChannel, identity};
 use portcullis_consensus::{DerivedReadings, StdDisk, StoredReadings};
 use portcullis_domain::id::{Digest, InspectionNo};
-use portcullis_identity::backup_key::BackupKey;
+use portcullis_identity::backup_key::BackupKeys;
 use portcullis_proto::v1;
 use portcullis_proto::v1::reading_service_client::ReadingServiceClient;
 use portcullis_server::backup::store::{BackupRecord, Store};
@@ -33,7 +33,7 @@ enum Source {
 }
 
 impl Source {
-    async fn open(from: &Path, key: Option<BackupKey>) -> anyhow::Result<Self> {
+    async fn open(from: &Path, key: Option<BackupKeys>) -> anyhow::Result<Self> {
         let Some(url) = store_url(from) else {
             if !from.join("blobs").is_dir() {
                 return Ok(Self::Empty);
@@ -68,7 +68,7 @@ impl Source {
     }
 }
 
-pub(super) async fn import(cluster: &Cluster, from: &Path, key: Option<BackupKey>) -> Result<ImportSummary, Failure> {
+pub(super) async fn import(cluster: &Cluster, from: &Path, key: Option<BackupKeys>) -> Result<ImportSummary, Failure> {
     let source = Source::open(from, key).await.map_err(|error| to_failure(&error))?;
     // After a node removal or a restore, the nodes need time to detect which readings are lost.
     let replication = readings::wait_for_replication(cluster).await;
