@@ -22,6 +22,7 @@ mod rounds;
 mod scrub;
 mod sealing;
 mod serve;
+mod spill;
 mod withheld;
 mod writes;
 

@@ -376,8 +376,17 @@ async fn on_a_full_volume_holds_take_effect_and_their_notes_are_stored_later() {
     let shown = run_on(&cluster, 1, &format!("inspection show {third}")).await.ok_json();
     assert_eq!(shown["inspection"]["release_gate"][0]["kind"], "doubt", "{shown}");
 
+    // The notes survive a crash before there is room for them.
+    cluster.node(1).kill().await;
     std::fs::remove_file(ballast).unwrap();
+    cluster.node(1).start();
     wait_until_repaired(&cluster, "store:1:personal").await;
+    let spill_file = cluster.nodes[&1].data_dir().join("meta/waiting-notes");
+    eventually("the notes have moved into the store", async || {
+        let is_empty = std::fs::read(&spill_file).unwrap().iter().all(|byte| *byte == 0);
+        is_empty.then_some(()).ok_or_else(|| "they still wait".to_owned())
+    })
+    .await;
     restart_with_change(&mut cluster, 1, |_| {}).await;
     assert_eq!(
         run_on(&cluster, 1, "hold ls").await.stdout.matches("informant").count(),

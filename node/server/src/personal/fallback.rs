@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use portcullis_consensus::Blocking;
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::command::{ClusterCommand, CommandBody};
 use portcullis_domain::detail;
@@ -21,12 +22,13 @@ use tokio::time::{sleep, timeout};
 use tonic::Status;
 
 use super::parties::redact_names;
+use super::spill::SpillFile;
 use super::{PersonalData, UNAVAILABLE};
 use crate::actor_ports::command_without_timestamp;
 
 /// The placeholder logged instead of a text that could not be checked for names.
 pub(crate) const WITHHELD_PLACEHOLDER: &str = "[withheld: the personal data store was unavailable]";
-/// Deferred notes are held in memory. Notes beyond this limit count as lost records.
+/// Deferred notes are held in memory and in the spill file. Notes beyond this limit count as lost records.
 const MAX_DEFERRED_NOTES: usize = 1024;
 const RETRY_INTERVAL: Duration = Duration::from_secs(3);
 const MAX_CONTAINERS_PER_ALARM_ENTRY: usize = 16;
@@ -37,6 +39,8 @@ const STORE_TIMEOUT_DIVISOR: u32 = 4;
 #[derive(Default)]
 pub(super) struct Backlog {
     notes: Mutex<BTreeMap<Digest, Arc<Record>>>,
+    /// Opened on first use, and again after a failure to open.
+    spill: Mutex<Option<SpillFile>>,
     added: Notify,
     /// Open inspections already listed in an alarm, so that client retries do not raise it again. The flag says
     /// whether the entry suspended the release.
@@ -50,6 +54,14 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 impl Backlog {
     pub(super) fn note(&self, id: Digest) -> Option<Arc<Record>> {
         lock(&self.notes).get(&id).cloned()
+    }
+
+    fn add(&self, note: Arc<Record>) {
+        let mut notes = lock(&self.notes);
+        if notes.len() < MAX_DEFERRED_NOTES {
+            notes.insert(note.id(), note);
+            self.added.notify_one();
+        }
     }
 
     pub(super) fn has_notes(&self) -> bool {
@@ -76,18 +88,40 @@ impl PersonalData {
         {
             return Ok((id, None));
         }
-        let mut notes = lock(&self.0.backlog.notes);
-        if notes.len() < MAX_DEFERRED_NOTES {
-            notes.insert(id, note);
-            self.0.backlog.added.notify_one();
-        }
+        self.0.backlog.add(note);
+        let _ = timeout(request_timeout / STORE_TIMEOUT_DIVISOR, self.update_spill_file()).await;
         Ok((id, Some(WriteWarning::NoteNotStored)))
+    }
+
+    /// Brings the spill file up to date with the backlog. The first call also takes over the notes of an earlier run.
+    async fn update_spill_file(&self) {
+        let Some(data_dir) = self.0.real_data_dir.clone() else {
+            return;
+        };
+        let shared = Arc::clone(&self.0);
+        let update = move || {
+            let (backlog, mut spill) = (&shared.backlog, lock(&shared.backlog.spill));
+            let spill = match &mut *spill {
+                Some(spill) => spill,
+                closed => {
+                    let (opened, notes) = SpillFile::open(&data_dir)?;
+                    lock(&backlog.notes).extend(notes.into_iter().map(|note| (note.id(), note)));
+                    closed.insert(opened)
+                }
+            };
+            let waiting = Vec::from_iter(lock(&backlog.notes).values().cloned());
+            spill.update(&waiting)
+        };
+        if let Err(error) = Blocking::Threads.run(update).await {
+            tracing::warn!(%error, "notes that the store cannot take wait only in memory; check the disk");
+        }
     }
 
     /// Retries deferred notes for as long as the node runs.
     pub(super) async fn retry_deferred_notes(&self) {
         let backlog = &self.0.backlog;
         loop {
+            self.update_spill_file().await;
             if !backlog.has_notes() {
                 backlog.added.notified().await;
             }

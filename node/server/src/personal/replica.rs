@@ -219,13 +219,7 @@ impl Backend {
         if self.disk.is_real() {
             return Ok(());
         }
-        let mut file = Vec::new();
-        for record in records {
-            file.extend(codec::to_bytes(&record.id()));
-            record.kind().code().put(&mut file);
-            (record.bytes().len() as u32).put(&mut file);
-            file.extend_from_slice(record.bytes());
-        }
+        let file = Vec::from_iter(records.iter().flat_map(|record| encode_record(record)));
         if !self.disk.exists(&self.directory) {
             self.disk.create_dir_all(&self.directory)?;
             self.directory
@@ -238,7 +232,15 @@ impl Backend {
     }
 }
 
-fn decode_record(reader: &mut Reader<'_>) -> Option<Record> {
+pub(super) fn encode_record(record: &Record) -> Vec<u8> {
+    let mut bytes = codec::to_bytes(&record.id());
+    record.kind().code().put(&mut bytes);
+    (record.bytes().len() as u32).put(&mut bytes);
+    bytes.extend_from_slice(record.bytes());
+    bytes
+}
+
+pub(super) fn decode_record(reader: &mut Reader<'_>) -> Option<Record> {
     let (id, kind, length) = (
         Digest::take(reader).ok()?,
         u8::take(reader).ok()?,

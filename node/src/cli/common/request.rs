@@ -78,7 +78,7 @@ fn omission_warning(applied: v1::Applied) -> Option<(&'static str, &'static str)
         v1::WriteWarning::Unspecified => None,
         v1::WriteWarning::NoteNotStored => Some((
             "note_not_stored",
-            "its note is not stored yet, and a restart of the node may lose it. Keep a copy",
+            "its note is not stored yet, and only this node has it. Keep a copy",
         )),
         v1::WriteWarning::TextWithheld => Some((
             "text_withheld",
