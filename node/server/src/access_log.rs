@@ -31,7 +31,7 @@ pub struct AccessLogEntry {
     pub at_ms: u64,
     /// The caller's name.
     pub name: String,
-    /// What was accessed: `case`, `list` or `readings`.
+    /// What was accessed, such as `case`, `list`, `readings` or `log`.
     pub what: String,
     /// The inspection; 0 for a list.
     pub inspection: u64,

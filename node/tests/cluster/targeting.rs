@@ -117,8 +117,14 @@ async fn selection_takes_two_officers_to_undo_and_its_reasons_are_hidden_from_te
         "retired"
     );
 
+    port.run_as(BEN, &["log", "entry", "1"]).await.ok_json();
     let access_log = port.access_log(BEN, &[]).await;
-    for (field, read) in [("what", "selection"), ("detail", "rules"), ("detail", "holds")] {
+    for (field, read) in [
+        ("what", "selection"),
+        ("detail", "rules"),
+        ("detail", "holds"),
+        ("what", "log"),
+    ] {
         let mut entries = access_log["looks"].as_array().unwrap().iter();
         assert!(
             entries.any(|entry| entry["name"] == "person/ben" && entry[field] == read),

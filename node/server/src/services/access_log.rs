@@ -10,6 +10,7 @@ use portcullis_domain::inspection::Inspection;
 use portcullis_domain::store_fault::{StoreCondition, StoreKind};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::access_service_client::AccessServiceClient;
+use portcullis_wire::audience::Audience;
 use portcullis_wire::status;
 use tonic::{Request, Status};
 
@@ -96,6 +97,21 @@ impl AccessRecorder {
             let why = "this node cannot write the access log, so it refuses the read; try another node";
             status::unavailable("LOOK_NOT_RECORDED", why, READ_RETRY_DELAY)
         })
+    }
+
+    /// Records a read of the decision log by a caller who may see selections. Verifying the log takes many reads, so
+    /// they do not count towards the bulk-read alarm.
+    pub(super) async fn record_log_read(&self, caller: &Caller, inspection: u64, detail: String) -> Result<(), Status> {
+        match self.core.reader(caller).audience() == Audience::Customs {
+            true => self.record_routine_access(caller, "log", inspection, detail).await,
+            false => Ok(()),
+        }
+    }
+
+    /// Like [`Self::record_log_read`] for one entry, under its inspection if it concerns exactly one.
+    pub(super) async fn record_entry_read(&self, caller: &Caller, event: &pb::Event) -> Result<(), Status> {
+        let inspection = if let [only] = event.inspections[..] { only } else { 0 };
+        self.record_log_read(caller, inspection, "entries".to_owned()).await
     }
 
     async fn evidence_digests(&self, no: InspectionNo) -> Result<Vec<String>, Status> {

@@ -207,6 +207,9 @@ impl InspectionService for GrpcServices {
             .watchers
             .follow_events(request.into_inner(), caller.clone())
             .await?;
+        self.access_log
+            .record_log_read(&caller, 0, "event stream".to_owned())
+            .await?;
         let method = "/portcullis.v1.InspectionService/Watch";
         Ok(Response::new(self.watchers.while_authorized(events, caller, method)))
     }

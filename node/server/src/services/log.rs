@@ -66,6 +66,7 @@ impl LogService for GrpcServices {
         {
             event.redacted = Some(true);
         }
+        self.access_log.record_entry_read(&caller, &event).await?;
         let mut response = encode_entry(reader.audience(), EntryNo(entry), &bytes, &leaf);
         if event.redacted() {
             response.leaf.clear();
@@ -95,13 +96,15 @@ impl LogService for GrpcServices {
             return Err(status::beyond_head(entry, size));
         };
         let leaf = decode_leaf(entry, &proof.leaf)?;
-        if self.core.encode_event_for(&reader, entry, &leaf).await?.redacted() {
+        let event = self.core.encode_event_for(&reader, entry, &leaf).await?;
+        if event.redacted() {
             let detail = format!(
                 "entry {entry} is confidential, and its proof contains it; this needs a customs role, such as auditor"
             );
             return Err(status::denied(Code::PermissionDenied, "NOT_PERMITTED", &detail));
         }
         HiddenAnalystVerdicts::for_caller(&self.core, &rpc.caller).check_entry(entry, &leaf.event)?;
+        self.access_log.record_entry_read(&rpc.caller, &event).await?;
         let step = |(left, hash): (bool, Digest)| pb::ProofStep {
             left,
             hash: hash.0.to_vec().into(),
@@ -154,6 +157,10 @@ impl LogService for GrpcServices {
             for (leaf, entry) in leaves.iter().zip(from..) {
                 hidden.check_entry(entry, &decode_leaf(entry, leaf)?.event)?;
             }
+        }
+        if !leaves.is_empty() {
+            let detail = format!("{} entries from {from}", leaves.len());
+            self.access_log.record_log_read(&rpc.caller, 0, detail).await?;
         }
         Ok(Response::new(pb::GetEntriesResponse { leaves, size }))
     }
