@@ -47,12 +47,13 @@ pub use self::recovery::promotion::Promotion;
 pub use self::recovery::recover;
 pub use self::restore::{read_ledger, restore};
 pub use self::status::{
-    last_off_site_ms, last_success_ms, note_erasure_blocked, note_failure, note_off_site, note_restore_test,
-    note_success,
+    last_off_site_ms, last_success_ms, note_device, note_erasure_blocked, note_failure, note_off_site,
+    note_restore_test, note_success,
 };
 pub(crate) use self::status::{last_restore_test_ms, restore_test_failed};
 use crate::access_log::AccessLogEntry;
 use crate::archive::transfer::is_cold;
+pub use crate::promotion::mark_as_rehearsal;
 
 /// Name of the manifest file. It is written last, and marks the backup as complete.
 pub const MANIFEST: &str = "manifest";

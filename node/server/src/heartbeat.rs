@@ -66,8 +66,7 @@ struct PeerTable {
     responses: BTreeMap<NodeId, PeerResponse>,
     /// The peers whose decision log differs from this node's, each with the log size at which they were compared.
     diverged: BTreeMap<NodeId, u64>,
-    /// The latest node of another cluster that sent or rejected a heartbeat, and when.
-    other_cluster: Option<(NodeId, Instant)>,
+    other_clusters: other_cluster::Contacts,
     lag: health::Lag,
     /// On a standby: for each kind of data, a time `t` such that this node now has everything that the leader had at
     /// `t`.
@@ -434,9 +433,7 @@ impl Heartbeats {
                         self.inner.consensus.report_fatal_error(reason);
                         return;
                     }
-                    if other_cluster::is_rejection(&status) {
-                        self.record_other_cluster(to);
-                    }
+                    self.record_if_other_cluster(to, &status);
                     // Connection errors are normal while a node is down, but a rejection indicates misconfiguration.
                     let misconfigured = matches!(status.code(), Code::FailedPrecondition | Code::InvalidArgument);
                     if misconfigured && last_rejection.as_deref() != Some(status.message()) {
@@ -536,8 +533,7 @@ impl HeartbeatService for Heartbeats {
             return Err(promotion::superseded_error(self.inner.node, self.inner.cluster));
         }
         if heartbeat.cluster != self.inner.cluster {
-            self.record_other_cluster(heartbeat.node);
-            return Err(other_cluster::rejection());
+            return Err(self.reject_other_cluster(heartbeat.node, heartbeat.cluster));
         }
         let (node, boot) = (heartbeat.node, heartbeat.boot);
         let view = self.inner.consensus.view();

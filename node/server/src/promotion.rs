@@ -6,6 +6,7 @@
 //! | `promoted/` | the new cluster's files. Once this exists, the promotion is committed |
 //! | `meta/promoted-from` | the ids of the clusters that this node has superseded |
 //! | `meta/superseded` | this node's cluster was superseded, so it must not start |
+//! | `meta/rehearsal` | this node was restored as a test copy, so it supersedes nothing |
 
 use std::fs::{self, File, TryLockError};
 use std::io;
@@ -25,6 +26,7 @@ const PROMOTED_DIR: &str = "promoted";
 const INSTALLED_DIR: &str = "promoted.done";
 const PROMOTED_FROM_FILE: &str = "meta/promoted-from";
 const SUPERSEDED_FILE: &str = "meta/superseded";
+const REHEARSAL_FILE: &str = "meta/rehearsal";
 /// Error reason for rejecting a heartbeat from a superseded cluster.
 const SUPERSEDED_REASON: &str = "CLUSTER_SUPERSEDED";
 
@@ -34,6 +36,7 @@ pub(crate) struct PromotionState {
     /// None on a simulated disk.
     data_dir: Option<PathBuf>,
     former_clusters: Vec<ClusterId>,
+    pub(crate) is_rehearsal: bool,
 }
 
 impl PromotionState {
@@ -53,6 +56,7 @@ impl PromotionState {
         Ok(Self {
             data_dir: Some(data_dir.to_owned()),
             former_clusters: former_clusters(data_dir),
+            is_rehearsal: disk.exists(&data_dir.join(REHEARSAL_FILE)),
         })
     }
 
@@ -126,6 +130,17 @@ pub(crate) fn record_former_cluster(data_dir: &Path, staged: &Path, former: Clus
     let ids = former_clusters(data_dir).into_iter().chain([former]);
     let lines = String::from_iter(ids.map(|id| id.to_string() + "\n"));
     StdDisk.publish(&staged.join(PROMOTED_FROM_FILE), lines.as_bytes())
+}
+
+/// Marks a restored data directory as a test copy, which the original cluster does not take for its successor.
+///
+/// # Errors
+/// Fails if the directory cannot be written.
+pub fn mark_as_rehearsal(data_dir: &Path) -> anyhow::Result<()> {
+    let path = data_dir.join(REHEARSAL_FILE);
+    StdDisk
+        .publish(&path, b"")
+        .with_context(|| format!("writing {}", path.display()))
 }
 
 /// Commits a promotion. The node installs the `staged` files when it opens its data directory.

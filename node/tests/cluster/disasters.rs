@@ -341,3 +341,46 @@ async fn recovery_keeps_entries_not_yet_known_to_be_committed() {
         "{output:?}"
     );
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: backup"]
+async fn old_nodes_that_return_after_a_recovery_freeze_and_their_successor_carries_on() {
+    let mut cluster = Cluster::start_with_short_timeouts(3, Vec::new()).await;
+    cluster.kill_all().await;
+    let config = cluster.nodes[&1].config.clone();
+    run(&["cluster", "recover", "--config", path_str(&config)])
+        .await
+        .ok_json();
+    clear_cluster_config(&config);
+    cluster.node(1).start();
+    run_on(&cluster, 1, &["cluster", "wait"]).await.ok_json();
+    let confirm = |officer| ["recovery", "confirm", "--reason", "compared", "--principal", officer];
+    for officer in ["ana", "ben"] {
+        run_on(&cluster, 1, &confirm(officer)).await.ok_json();
+    }
+
+    for id in [2, 3] {
+        cluster.node(id).start();
+    }
+    let wait_for_alarms = async |node, names: &[&str]| {
+        eventually("the clusters have met", async || {
+            let alarms = run_on(&cluster, node, &["alarm", "ls"]).await.stdout;
+            names
+                .iter()
+                .all(|name| alarms.contains(name))
+                .then_some(())
+                .ok_or(alarms)
+        })
+        .await;
+    };
+    wait_for_alarms(2, &["split:2", "recovery:frozen"]).await;
+    wait_for_alarms(1, &["split:1"]).await;
+    for (node, is_frozen) in [(1, false), (2, true)] {
+        let recovery = run_on(&cluster, node, &["recovery", "show"]).await.ok_json();
+        assert_eq!(recovery["frozen"], is_frozen, "{recovery}");
+    }
+    let shown = run_on(&cluster, 2, &["recovery", "show", "-o", "table"]).await.stdout;
+    assert!(shown.contains("FROZEN") && shown.contains("replaced"), "{shown}");
+    let refused = run_on(&cluster, 2, &confirm("ana")).await;
+    assert!(refused.stderr.contains("stop one of the two"), "{refused:?}");
+}

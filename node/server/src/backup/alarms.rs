@@ -15,7 +15,7 @@ use portcullis_domain::ledger::Ledger;
 use portcullis_identity::backup_key::{BACKUP_KEY_FILE, BackupKeys};
 use tokio_util::sync::CancellationToken;
 
-use super::status::{ERASURE_BLOCKED_FILE, FAILURE_FILE, STORED_FILE};
+use super::status::{ERASURE_BLOCKED_FILE, FAILURE_FILE, STORED_FILE, is_only_on_data_device};
 use crate::actor_ports::command_without_timestamp;
 use crate::platform::Platform;
 
@@ -31,14 +31,19 @@ pub(crate) async fn watch(
 ) {
     let node = NodeId(consensus.node());
     while tokio::time::timeout(POLL_INTERVAL, stop.cancelled()).await.is_err() {
+        // Other members back up to their own directories, and have the data too.
+        let is_only_member = consensus.members().len() == 1;
         for alarm in [
             BackupAlarm::Node(node),
             BackupAlarm::Erasure(node),
             BackupAlarm::Key(node),
+            BackupAlarm::Device(node),
         ] {
             let (disk, data_dir) = (platform.disk.clone(), data_dir.clone());
             let read = move || match alarm {
                 BackupAlarm::Key(_) => key_cause(&*disk, &data_dir, node, needs_key),
+                BackupAlarm::Device(_) => Ok((is_only_member && is_only_on_data_device(&*disk, &data_dir))
+                    .then(|| detail!("backup-on-data-device", node))),
                 BackupAlarm::Erasure(_) => Ok(read_text(&*disk, &data_dir.join(ERASURE_BLOCKED_FILE))?
                     .map(|cause| detail!("backup-keeps-erased-data", node, cause = cause.trim()))),
                 _ => Ok(read_text(&*disk, &data_dir.join(FAILURE_FILE))?

@@ -10,6 +10,10 @@ use portcullis_consensus::{Disk, StdDisk};
 
 const LAST_SUCCESS_FILE: &str = "meta/backup";
 const LAST_OFF_SITE_FILE: &str = "meta/backup-off-site";
+const LAST_ON_DATA_DEVICE_FILE: &str = "meta/backup-on-data-device";
+const LAST_ON_OTHER_DEVICE_FILE: &str = "meta/backup-on-other-device";
+/// How long a backup on another device makes up for those beside the data. A daily one may be late.
+const OTHER_DEVICE_TTL_MS: u64 = 30 * 3_600_000;
 const TEST_PASSED_FILE: &str = "meta/restore-test";
 /// Contains 1 if the latest test restore failed.
 const TEST_FAILED_FILE: &str = "meta/restore-test-failed";
@@ -52,6 +56,24 @@ pub(super) fn note_stored(data_dir: &Path, at_ms: u64) -> anyhow::Result<()> {
 /// Fails if the data directory cannot be written.
 pub fn note_off_site(data_dir: &Path, at_ms: u64) -> anyhow::Result<()> {
     write(&data_dir.join(LAST_OFF_SITE_FILE), at_ms)
+}
+
+/// Records whether a successful backup went to the device of the data directory.
+///
+/// # Errors
+/// Fails if the data directory cannot be written.
+pub fn note_device(data_dir: &Path, at_ms: u64, is_on_data_device: bool) -> anyhow::Result<()> {
+    match is_on_data_device {
+        true => write(&data_dir.join(LAST_ON_DATA_DEVICE_FILE), at_ms),
+        false => write(&data_dir.join(LAST_ON_OTHER_DEVICE_FILE), at_ms),
+    }
+}
+
+/// Returns whether the loss of the data directory's device would take all recent backups with it.
+pub(super) fn is_only_on_data_device(disk: &dyn Disk, data_dir: &Path) -> bool {
+    let elsewhere_ms = read(disk, &data_dir.join(LAST_ON_OTHER_DEVICE_FILE));
+    read(disk, &data_dir.join(LAST_ON_DATA_DEVICE_FILE))
+        .is_some_and(|beside_ms| elsewhere_ms.is_none_or(|at_ms| beside_ms.saturating_sub(at_ms) > OTHER_DEVICE_TTL_MS))
 }
 
 fn write_or_remove(path: &Path, text: Option<&str>) -> anyhow::Result<()> {
@@ -110,4 +132,24 @@ pub(crate) fn last_restore_test_ms(disk: &dyn Disk, data_dir: &Path) -> Option<u
 
 pub(crate) fn restore_test_failed(disk: &dyn Disk, data_dir: &Path) -> bool {
     read(disk, &data_dir.join(TEST_FAILED_FILE)) == Some(1)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_backup_on_another_device_makes_up_for_a_day_of_backups_beside_the_data() {
+        let data_dir = tempfile::tempdir().unwrap();
+        std::fs::create_dir(data_dir.path().join("meta")).unwrap();
+        assert!(!is_only_on_data_device(&StdDisk, data_dir.path()));
+        for (hour, is_beside, is_at_risk) in [(1, true, true), (2, false, false), (26, true, false), (33, true, true)] {
+            note_device(data_dir.path(), hour * 3_600_000, is_beside).unwrap();
+            assert_eq!(
+                is_only_on_data_device(&StdDisk, data_dir.path()),
+                is_at_risk,
+                "hour {hour}"
+            );
+        }
+    }
 }

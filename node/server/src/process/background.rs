@@ -51,7 +51,7 @@ pub(super) fn start(
         "split-alarm",
         stop,
         [consensus, heartbeats],
-        alarms::watch_own(consensus, stop, move |ledger| heartbeats.split_alarm_change(ledger))
+        alarms::watch_own(consensus, stop, move |ledger| heartbeats.other_cluster_command(ledger))
     );
     readiness
 }

@@ -221,24 +221,19 @@ fn expand_ranges(ranges: Vec<RangeInclusive<u16>>) -> Vec<u32> {
 }
 
 fn render_state(state: &v1::GetRecoveryResponse, layout: Layout) -> String {
-    let Some(former_cluster) = state.former_cluster_ids.last() else {
+    if state.former_cluster_ids.is_empty() && state.restored_until_ms == 0 {
         return "This cluster was never restored. Releases are not frozen.".to_owned();
-    };
+    }
     let releases = if state.frozen {
         "FROZEN until two officers confirm"
     } else {
         "not frozen"
     };
-    let mut facts = vec![
-        ("releases", releases.to_owned()),
-        (
-            "restored",
-            format!(
-                "{} from cluster {former_cluster}",
-                format_date_time(state.restored_at_ms)
-            ),
-        ),
-    ];
+    let mut facts = vec![("releases", releases.to_owned())];
+    if let Some(former_cluster) = state.former_cluster_ids.last() {
+        let restored_at = format_date_time(state.restored_at_ms);
+        facts.push(("restored", format!("{restored_at} from cluster {former_cluster}")));
+    }
     facts.extend((state.restored_until_ms > 0).then(|| {
         (
             "lost",

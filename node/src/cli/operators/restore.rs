@@ -139,6 +139,9 @@ pub(crate) async fn restore(output: &mut Output, args: &RestoreArgs) -> Result<E
         ),
     };
     let mut backup = restored.map_err(|error| to_failure(&error))?;
+    if args.rehearsal {
+        backup::mark_as_rehearsal(&data_dir).map_err(|error| to_failure(&error))?;
+    }
     let mut personal_data_sources = Vec::new();
     if let Some(mut keys) = key {
         if let Some(store) = &store {
