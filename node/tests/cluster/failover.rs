@@ -272,6 +272,87 @@ async fn a_worker_that_reaches_the_store_resumes_the_job_of_a_lost_one() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: jobs"]
+async fn a_member_with_a_directory_of_its_own_keeps_backups_when_the_holders_machine_is_lost() {
+    let mut office = Office::start().await;
+    let mut first = office.start_worker(1, "store");
+    office.wait_for_lease(1, 1).await;
+    office.run("backup").await.ok_json();
+    // `setup` marks the directory of a joining member in this way.
+    fs::create_dir(office.path("own")).unwrap();
+    fs::write(office.path("own/portcullis-new-store"), "").unwrap();
+    let _waiting = [office.start_worker(2, "store"), office.start_worker(3, "own")];
+    office.wait_for_lease(1, 3).await;
+    let url = |store| url::Url::from_file_path(office.path(store)).unwrap();
+    let (shared, own) = (url("store"), url("own"));
+    for _ in 0..2 {
+        let job = office.run("backup").await.ok_json()["id"].as_u64().unwrap();
+        eventually("node 3 has repeated the backup", async || {
+            let listed = office.run(&format!("cluster list-backups --from {own}")).await;
+            let json = serde_json::from_str::<Value>(&listed.stdout).unwrap_or_default();
+            let newest = json["backups"].as_array().and_then(|backups| backups.last());
+            let is_repeated =
+                newest.is_some_and(|backup| backup["node"] == 3 && backup["log_size"].as_u64() > Some(job));
+            is_repeated.then_some(()).ok_or(listed.stdout)
+        })
+        .await;
+    }
+    let listed = office
+        .run(&format!("cluster list-backups --from {shared}"))
+        .await
+        .ok_json();
+    let mut backups = listed["backups"].as_array().unwrap().iter();
+    assert!(
+        backups.all(|backup| backup["node"] == 1),
+        "node 2 shares the store: {listed}"
+    );
+    assert!(!office.run("alarm ls").await.stdout.contains("backup:"));
+
+    first.kill().await.unwrap();
+    office.cluster.node(1).kill().await;
+    fs::remove_dir_all(office.path("store")).unwrap();
+    office
+        .run(&format!("cluster check-backup --from {own}"))
+        .await
+        .ok_json();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: jobs"]
+async fn a_single_machine_has_an_alarm_until_a_backup_reaches_another_device() {
+    let office = Office {
+        cluster: Cluster::start_with_short_timeouts(1, Vec::new()).await,
+        dir: TempDir::new().unwrap(),
+    };
+    let run = async |line: &str| {
+        let line = format!("{line} --endpoint {}", office.cluster.endpoint(1));
+        portcullis(&Vec::from_iter(line.split(' ')), COMMAND_TIMEOUT)
+            .await
+            .ok_json()
+    };
+    let wait_for_alarm = async |is_expected: bool| {
+        eventually("the alarm follows the backups", async || {
+            let listed = run("alarm ls").await;
+            let mut alarms = listed["alarms"].as_array().into_iter().flatten();
+            let is_active = alarms.any(|alarm| alarm["name"] == "backup:device:1" && alarm["returned_at_ms"].is_null());
+            (is_active == is_expected).then_some(()).ok_or(listed.to_string())
+        })
+        .await;
+    };
+    let data_dir = office.cluster.nodes[&1].data_dir();
+    let beside = data_dir.with_extension("store");
+    fs::create_dir(&beside).unwrap();
+    let _worker = office.start_worker(1, beside.to_str().unwrap());
+    run("backup").await;
+    wait_for_alarm(true).await;
+
+    let in_memory = TempDir::new_in("/dev/shm").unwrap();
+    let (data_dir, store) = (data_dir.display(), in_memory.path().display());
+    run(&format!("cluster backup --data-dir {data_dir} --to file://{store}")).await;
+    wait_for_alarm(false).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: jobs"]
 async fn a_drill_takes_away_the_gateways_machine_only_if_another_can_take_over() {
     let office = Office::start().await;
     office.add_scanner().await;

@@ -327,6 +327,11 @@ async fn write_backup(
         mount.ensure_mounted(data_dir, false)?;
         warn_if_not_recorded(mount.record_backup(data_dir).context("recording the destination"));
     }
+    let is_on_data_device = mount.is_some_and(|mount| mount.shares_device_with(data_dir));
+    // A copy that somebody makes by hand says nothing about where the regular backups go.
+    if exit == Exit::Ok && (args.job || !is_on_data_device) {
+        warn_if_not_recorded(backup::note_device(data_dir, now_ms, is_on_data_device));
+    }
     let record_off_site = |()| {
         if off_site {
             backup::note_off_site(data_dir, now_ms)

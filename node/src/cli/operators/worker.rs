@@ -1,6 +1,7 @@
 //! `portcullis worker`: claims and runs jobs, and requests backups every night and after changes (`docs/adr/jobs.md`).
 
 mod child;
+mod own_store;
 mod schedule;
 
 use std::fs::{self, File};
@@ -130,6 +131,15 @@ struct Worker {
 /// Removes a job's temporary files, also if the lease is lost while the job runs.
 struct ScratchGuard<'a>(&'a Path);
 
+impl<'a> ScratchGuard<'a> {
+    /// Creates the empty directory. A killed worker leaves its files behind.
+    fn create(directory: &'a Path) -> Result<Self, Failure> {
+        _ = fs::remove_dir_all(directory);
+        fs::create_dir_all(directory).map_err(|error| directory_failure(directory, &error))?;
+        Ok(Self(directory))
+    }
+}
+
 impl Drop for ScratchGuard<'_> {
     fn drop(&mut self) {
         _ = fs::remove_dir_all(self.0);
@@ -142,6 +152,7 @@ pub(crate) async fn run(global: &GlobalOptions, args: &WorkerArgs) -> Result<Exi
     let lease = Rc::new(Lease::new(v1::LeasedService::Worker, args.failover.member));
     let mut backups = Worker::new(global, args, Queue::Backups, Rc::clone(&lease), stop.clone())?;
     let mut training = Worker::new(global, args, Queue::Training, Rc::clone(&lease), stop.clone())?;
+    let waiting = Worker::new(global, args, Queue::Backups, Rc::clone(&lease), stop.clone())?;
     let _lock = lock_work_dir(&args.work_dir)?;
     let (signal, stopped) = (shutdown_signal(), stop.clone());
     tokio::spawn(async move {
@@ -164,8 +175,16 @@ pub(crate) async fn run(global: &GlobalOptions, args: &WorkerArgs) -> Result<Exi
         stopped.cancelled().await;
         lease.until_active_is(false).await;
     };
-    let work = futures::future::select(Box::pin(serve), Box::pin(stopped_while_waiting));
-    Box::pin(lease.run(&connect, &*reachable_folders, async { drop(work.await) })).await;
+    let work = async {
+        // The first branch must end its backup before a job can begin one in the same directories.
+        tokio::select! {
+            biased;
+            () = Box::pin(waiting.keep_own_store(args.failover.member, &*reachable_folders)) => {}
+            () = Box::pin(serve) => {}
+            () = Box::pin(stopped_while_waiting) => {}
+        }
+    };
+    Box::pin(lease.run(&connect, &*reachable_folders, work)).await;
     Ok(Exit::Ok)
 }
 
@@ -370,7 +389,6 @@ impl Worker {
             _ => Update::Claim(true),
         };
         self.update_job(job.id, first_update).await?;
-        let scratch = ScratchGuard(&self.scratch_dir);
         print_stderr(format!(
             "Job {} started: {}.",
             job.id,
@@ -390,7 +408,6 @@ impl Worker {
             () = sleep(JOB_TIMEOUT) => Some(Err(Failure::new(Exit::Error, "it did not finish within 24 hours"))),
             () = stopped => Some(Err(Failure::new(Exit::Error, "the worker was stopped"))),
         };
-        drop(scratch);
         let delivered = match outcome {
             Some(Ok(success)) => self.update_job(job.id, Update::Success(success)).await,
             Some(Err(failure)) => Err(failure),
@@ -467,9 +484,7 @@ impl Worker {
     }
 
     async fn execute(&self, job: &v1::Job, progress: &watch::Sender<Progress>) -> Result<Success, Failure> {
-        // A killed worker leaves its files behind.
-        _ = fs::remove_dir_all(&self.scratch_dir);
-        fs::create_dir_all(&self.scratch_dir).map_err(|error| directory_failure(&self.scratch_dir, &error))?;
+        let _scratch = ScratchGuard::create(&self.scratch_dir)?;
         let training_dir = self.scratch_dir.join("trained");
         let started_at = Instant::now();
         let mut result = Box::pin(child::run(self.command(job, &training_dir)?, progress)).await;
@@ -502,12 +517,7 @@ impl Worker {
     fn command(&self, job: &v1::Job, training_dir: &Path) -> Result<Command, Failure> {
         let mut command = Command::new(&self.binary);
         match job.kind() {
-            v1::JobKind::Backup => command
-                .args(["cluster", "backup", "--job", "--to", self.store_url.as_str()])
-                .arg(format!("--keep-days={}", self.keep_days))
-                .args(self.continues_store.then_some("--continue-store"))
-                .arg("--data-dir")
-                .arg(&self.data_dir),
+            v1::JobKind::Backup => self.add_backup_args(&mut command, self.continues_store).arg("--job"),
             v1::JobKind::TestRestore => command
                 .args([
                     "cluster",
@@ -528,6 +538,20 @@ impl Worker {
                 return Err(Failure::new(Exit::Error, "unknown kind of job; upgrade the worker"));
             }
         };
+        Ok(self.with_connection(command))
+    }
+
+    fn add_backup_args<'a>(&self, command: &'a mut Command, continues_store: bool) -> &'a mut Command {
+        command
+            .args(["cluster", "backup", "--to", self.store_url.as_str()])
+            .arg(format!("--keep-days={}", self.keep_days))
+            .args(continues_store.then_some("--continue-store"))
+            .arg("--data-dir")
+            .arg(&self.data_dir)
+    }
+
+    /// Adds the options and the environment that all child processes share.
+    fn with_connection(&self, mut command: Command) -> Command {
         command
             .arg("--output=json")
             .arg(format!("--endpoint={}", self.global.endpoints.join(",")))
@@ -542,7 +566,7 @@ impl Worker {
         if let Some(identity) = &self.global.identity {
             command.arg("--identity").arg(identity);
         }
-        Ok(command)
+        command
     }
 }
 

@@ -117,6 +117,11 @@ impl Mount {
             .map(Path::to_owned)
     }
 
+    pub(super) fn shares_device_with(&self, data_dir: &Path) -> bool {
+        let device = |path: &Path| path.metadata().ok().map(|metadata| metadata.dev());
+        device(&self.directory) == device(data_dir)
+    }
+
     /// Fails if the directory previously held a backup but is now empty or unmounted. Earlier releases recorded no
     /// mount point, so the caller passes `was_used` if it knows of a previous backup to this directory.
     pub(super) fn ensure_mounted(&self, data_dir: &Path, was_used: bool) -> Result<(), Failure> {

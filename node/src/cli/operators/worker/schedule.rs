@@ -57,13 +57,18 @@ pub(super) fn may_back_up_change(jobs: &v1::ListJobsResponse, interval: Duration
     let ended_ms = latest.requested_at_ms.max(latest.finished_at_ms);
     let pause_ms = match latest.state() {
         JobState::Queued | JobState::Running => return false,
-        JobState::Succeeded => ((ended_ms - latest.requested_at_ms) * PAUSE_PER_DURATION).min(SLOW_BACKUP_PAUSE_MAX_MS),
+        JobState::Succeeded => pause_after_ms(ended_ms - latest.requested_at_ms),
         _ if ended_ms < worker_started_ms => return true,
         _ => backups()
             .take_while(|job| job.state() != JobState::Succeeded)
             .fold(interval_ms, |pause_ms, _| (pause_ms * 2).min(BACKUP_RETRY_MS)),
     };
     jobs.now_ms.saturating_sub(ended_ms) >= pause_ms.max(interval_ms)
+}
+
+/// Returns the pause that a successful backup of this duration calls for.
+pub(super) fn pause_after_ms(duration_ms: u64) -> u64 {
+    (duration_ms * PAUSE_PER_DURATION).min(SLOW_BACKUP_PAUSE_MAX_MS)
 }
 
 #[cfg(test)]
