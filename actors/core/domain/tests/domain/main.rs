@@ -1,6 +1,7 @@
 //! Integration tests of the domain crate: property tests, golden encodings and scripted scenarios.
 #![allow(clippy::unwrap_used, reason = "tests may panic")]
 
+mod absences;
 mod air;
 mod column_choices;
 mod condition;

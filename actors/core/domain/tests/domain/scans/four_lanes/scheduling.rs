@@ -50,3 +50,24 @@ fn container_may_use_any_lane_if_none_is_scheduled() {
     site.run_actors();
     assert_eq!(site.instruction(CONTAINER), Some(Instruction::GoToLane(None)));
 }
+
+#[test]
+fn deadline_at_the_end_of_an_old_queue_is_advised_at_once() {
+    let mut site = Site::without_image_review();
+    (0..70).for_each(|serial| site.declare_default_cargo(&container(serial)));
+    site.advance(120 * MINUTE_MS);
+    let amend = ExternalBody::Amend {
+        equipment: id(&container(69)),
+        amendment: portcullis_domain::event::Amendment {
+            due_at: Some(site.now.plus_millis(20 * MINUTE_MS)),
+            ..Default::default()
+        },
+        declaration: None,
+        replaces: None,
+        findings: Vec::new(),
+    };
+    site.external("tos", amend).unwrap();
+    site.schedule();
+    assert!(advised_lane(&site, &container(69)).is_some());
+    assert_eq!(site.instruction(&container(68)), Some(Instruction::Wait));
+}
