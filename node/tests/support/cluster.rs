@@ -358,7 +358,12 @@ impl Node {
     pub(crate) fn spawn_with_binary(program: &Path, config: &NodeConfig) -> Self {
         let folder = config.node.data_dir.parent().unwrap();
         let path = folder.join("node.toml");
-        std::fs::write(&path, to_toml(config)).unwrap();
+        let mut text = to_toml(config);
+        if program != Path::new(BINARY_PATH) {
+            // The previous release refuses keys that it does not know.
+            text = text.replace(&format!("call_up_ms = {}\n", config.limits.call_up.as_millis()), "");
+        }
+        std::fs::write(&path, text).unwrap();
         let mut node = Self {
             address: config.node.listen,
             channel: channel(config.node.listen),
