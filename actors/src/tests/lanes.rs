@@ -540,7 +540,7 @@ async fn no_show_frees_the_lane_and_is_called_up_again_or_claimed_on_arrival() {
         matches!(
             event,
             Event::Aborted {
-                cause: AbortCause::TimedOut,
+                cause: AbortCause::Absent,
                 ..
             }
         )

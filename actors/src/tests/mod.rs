@@ -2,6 +2,7 @@
 //! all tasks are idle.
 
 mod algorithms;
+mod call_ups;
 mod cluster;
 mod harness;
 mod lanes;
