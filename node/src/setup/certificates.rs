@@ -1,5 +1,6 @@
 //! Manages the installation's CA, and issues and renews its certificates.
 
+use std::collections::BTreeSet;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::time::{Duration, SystemTime};
 
@@ -145,9 +146,11 @@ fn issue(authority: &Authority, name: &str, hosts: &[String], member: u64, prese
     Ok(authority.issue_to_member(&name, hosts, LIFETIME, member, present)?.pem)
 }
 
-/// Hands the CA's lists to this machine's node.
+/// Hands the CA's lists to this machine's node. It keeps lines that were copied from another member by hand.
 pub(super) fn write_lists(installation: &Installation, lists: &Lists) -> anyhow::Result<()> {
-    let issued = lists.issued.iter().flat_map(|line| [line.as_str(), "\n"]);
+    let present = std::fs::read_to_string(installation.config_path(ISSUED_FILE)).unwrap_or_default();
+    let issued = BTreeSet::from_iter(present.lines().chain(lists.issued.iter().map(String::as_str)));
+    let issued = issued.into_iter().flat_map(|line| [line, "\n"]);
     installation.write_config(ISSUED_FILE, String::from_iter(issued))?;
     installation.write_config(CRL_FILE, &lists.crl)
 }

@@ -1,12 +1,14 @@
 //! Adds a machine to an installation: `setup --invite` on a member, and `setup --join` on the new machine.
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, anyhow, bail, ensure};
+use portcullis_domain::access::Name;
 use portcullis_domain::id::NodeId;
 use portcullis_identity::authority::replicas::load_or_create_key;
-use portcullis_identity::authority::write_secret;
+use portcullis_identity::authority::{Authority, write_secret};
 use portcullis_identity::recovery_key::RecoveryKey;
 use portcullis_proto::v1;
 use portcullis_server::access::methods::invitation_name;
@@ -52,19 +54,15 @@ pub(super) async fn invite(
         "--invite: {listen} and {} cannot reach each other; first change this machine's with --address",
         settings.listen
     );
-    let replaced = find_replaced(&remote, listen, replace)?;
+    let node = rejoin::unused_id(&authority, remote.members.iter().map(|member| member.id))?;
+    let replaced = find_replaced(&remote, listen, replace, node)?;
     if let Some(id) = replaced {
         let retired = Box::pin(rejoin::retire(installation, &settings, id, listen)).await;
         retired.context("--invite")?;
         let _lock = installation.lock_ca()?;
-        // A member from another CA has no record here.
-        let _ = authority.revoke(&node_name(id)?);
+        revoke_replaced(&authority, &remote, id)?;
     }
-    let node = rejoin::unused_id(&authority, remote.members.iter().map(|member| member.id))?;
-    let name = invitation_name(NodeId(node))
-        .parse()
-        .map_err(|error| anyhow!("{error}"))?;
-    let certificate = authority.issue(&name, &[], LIFETIME)?.pem;
+    let certificate = authority.issue(&token_name(node)?, &[], LIFETIME)?.pem;
     let remote = Box::pin(exchange::exchange(
         installation,
         &settings,
@@ -110,11 +108,32 @@ pub(super) async fn invite(
     )
 }
 
-/// Returns the member that `--replace` names, or else the one that has the new machine's address.
+/// Revokes a replaced node, and what abandoned joins and rejoins have left: they may be the same machine's.
+fn revoke_replaced(authority: &Authority, remote: &v1::GetInstallationResponse, id: u64) -> anyhow::Result<()> {
+    let mut ended = BTreeSet::from_iter(authority.records()?.iter().filter_map(|record| record.member));
+    ended.retain(|holder| remote.members.iter().all(|member| member.id != *holder));
+    ended.insert(id);
+    authority.revoke_held_by(&ended)?;
+    for node in ended {
+        // A member from another CA has no record here.
+        let _ = authority.revoke(&node_name(node)?);
+        let _ = authority.revoke(&token_name(node)?);
+    }
+    Ok(())
+}
+
+fn token_name(node: u64) -> anyhow::Result<Name> {
+    invitation_name(NodeId(node))
+        .parse()
+        .map_err(|error| anyhow!("{error}"))
+}
+
+/// Returns the node that `--replace` names, or else the member that has the new machine's address.
 fn find_replaced(
     remote: &v1::GetInstallationResponse,
     listen: SocketAddr,
     replace: Option<u64>,
+    next_id: u64,
 ) -> anyhow::Result<Option<u64>> {
     let mut members = remote.members.iter();
     let at_address = members.find(|member| !member.removed && member.address == listen.to_string());
@@ -122,7 +141,7 @@ fn find_replaced(
         return Ok(at_address.map(|member| member.id));
     };
     ensure!(
-        remote.members.iter().any(|member| member.id == id),
+        (1..next_id).contains(&id),
         "--replace: the cluster has no node {id}; see `portcullis status`"
     );
     ensure!(

@@ -4,7 +4,7 @@ use portcullis_identity::authority::replace_secret;
 use portcullis_identity::backup_key::BACKUP_KEY_FILE;
 use portcullis_identity::recovery_key::{RecoveryKey, WRAPPING_KEY_FILE};
 
-use super::configuration::{chown_to_service_user, data_directory, has_data};
+use super::configuration::{data_directory, has_data};
 use crate::installation::Installation;
 use crate::member_keys::public_halves;
 
@@ -34,9 +34,8 @@ pub(super) fn install_backup_key(installation: &Installation) -> anyhow::Result<
     let Some(current) = public_halves(installation).pop() else {
         return Ok(());
     };
-    let data = data_directory(installation)?;
-    if has_data(installation)? && current.add_to(&data)? {
-        chown_to_service_user(installation, &data.join(BACKUP_KEY_FILE))?;
+    if has_data(installation)? {
+        current.add_to(&data_directory(installation)?)?;
     }
     Ok(())
 }

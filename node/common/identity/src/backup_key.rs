@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::io::ErrorKind;
+use std::os::unix::fs::{MetadataExt as _, lchown};
 use std::path::Path;
 use std::str::FromStr;
 
@@ -169,7 +170,10 @@ impl BackupKeys {
         if present.is_some_and(|present| present.to_string() == text) {
             return Ok(false);
         }
-        replace_secret(&data_dir.join(BACKUP_KEY_FILE), &text).map_err(std::io::Error::other)?;
+        let (path, owner) = (data_dir.join(BACKUP_KEY_FILE), directory.metadata()?);
+        replace_secret(&path, &text).map_err(std::io::Error::other)?;
+        // The node must still read what root has written. Other users cannot change the owner, and need not.
+        let _ = lchown(&path, Some(owner.uid()), Some(owner.gid()));
         Ok(true)
     }
 }

@@ -24,6 +24,8 @@ pub struct Membership {
     pub known: BTreeSet<u64>,
     /// The removed nodes, and those of the clusters that this one replaces.
     pub departed: BTreeSet<u64>,
+    /// The time of the latest restore. The backup may not know all nodes that had certificates by then.
+    pub restored_at: Option<SystemTime>,
 }
 
 /// The register's answer for a certificate.
@@ -46,11 +48,18 @@ pub struct Register {
 }
 
 impl Register {
-    /// `authority` is the CA's certificate in PEM format.
-    pub fn new(authority: &[u8], lists: Lists, membership: Membership) -> Self {
-        let authority = CertificateDer::from_pem_slice(authority).ok();
-        let authority = authority.and_then(|der| Certificate::from_der(&der).ok());
+    /// `authority` is the CA's certificate, in PEM or DER format.
+    pub fn new(authority: &[u8], lists: Lists, mut membership: Membership) -> Self {
+        let authority = CertificateDer::from_pem_slice(authority).unwrap_or_else(|_| authority.into());
+        let authority = Certificate::from_der(&authority).ok();
         let records = parse_records(lists.issued.iter().map(String::as_str), &lists.revoked);
+        let is_former = |record: &&IssuanceRecord| {
+            let issued_at = record.ends.and_then(|ends| ends.checked_sub(record.lifetime));
+            issued_at.is_some() && issued_at < membership.restored_at
+        };
+        let former = records.iter().filter(is_former).filter_map(|record| record.member);
+        let former = Vec::from_iter(former.filter(|member| !membership.known.contains(member)));
+        membership.departed.extend(former);
         Self {
             authority: authority.map(|certificate| certificate.tbs_certificate().subject().clone()),
             valid: valid_records(&records, &membership.departed),

@@ -28,7 +28,7 @@ const OPEN_TO_NEWCOMERS: [&str; 5] = [
 
 /// Asks a stranger to try again, because this node may only be behind.
 pub(super) fn stranger_refusal() -> Status {
-    let message = "this node's certificate is not in the cluster's list; join with a token from a current member";
+    let message = "this node's certificate is not in the cluster's list; join with a token. If this node has joined while that one was down, copy issued.tsv to it";
     status::unavailable("NOT_A_MEMBER", message, DENIAL_LOG_INTERVAL / 10)
 }
 

@@ -2,7 +2,6 @@
 
 use portcullis_config::NodeConfig;
 use portcullis_domain::readiness::NotReady;
-use portcullis_identity::authority::ISSUED_FILE;
 use tokio::sync::watch;
 use tonic_health::server::HealthReporter;
 
@@ -28,7 +27,7 @@ pub(super) fn start(
     let (heartbeats, stop) = (&peers.heartbeats, &startup.stop);
     let tasks = heartbeats.tasks();
     start_registration(startup, peers, configs);
-    start_credentials(startup, tasks, personal);
+    start_credentials(startup, tasks);
     start_maintenance(startup, peers, personal);
     let (ready, readiness) = watch::channel(Err(NotReady::Starting));
     supervise!(
@@ -115,7 +114,7 @@ fn start_registration(startup: &Startup, peers: &Peers, configs: &watch::Receive
 }
 
 /// Grants the first administrator's role, and reloads the node's certificate.
-fn start_credentials(startup: &Startup, tasks: &Tasks, personal: &PersonalData) {
+fn start_credentials(startup: &Startup, tasks: &Tasks) {
     let Startup {
         config,
         platform,
@@ -135,17 +134,6 @@ fn start_credentials(startup: &Startup, tasks: &Tasks, personal: &PersonalData) 
         );
     }
     if let Some(identity) = identity {
-        let own_list = &(config.tls.as_ref()).and_then(|tls| Some(tls.revoked.as_ref()?.with_file_name(ISSUED_FILE)));
-        supervise!(
-            tasks,
-            "certificate-register",
-            stop,
-            [identity, own_list, consensus, personal],
-            async move {
-                let follow = super::register::follow(identity, own_list, node, consensus, personal);
-                stop.run_until_cancelled(Box::pin(follow)).await;
-            }
-        );
         supervise!(
             tasks,
             "certificate-reload",

@@ -111,6 +111,7 @@ impl Process {
         crate::rollout::start(tasks, consensus, &inference, &expander, &clock, &node.stop);
         let exporter = node.start_exporter(&services, metrics.traces, tasks)?;
         let (personal, blobs) = (services.personal_data(), services.blobs());
+        Box::pin(register::start(&node, &personal, tasks)).await;
         let (health, server) = node.serve(incoming, services, access, metrics.call_durations, &peers.heartbeats)?;
 
         if config.cluster.bootstrap {

@@ -11,14 +11,20 @@ use portcullis_domain::id::{Digest, NodeId};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::version::Version;
 use portcullis_identity::Identity;
+use portcullis_identity::authority::ISSUED_FILE;
 use portcullis_identity::authority::replicas::Lists;
 use portcullis_identity::register::{Membership, Register};
 use serde::Deserialize;
+use tokio_util::sync::CancellationToken;
 
+use super::startup::Startup;
 use crate::personal::PersonalData;
+use crate::tasks::{Tasks, supervise};
 
 /// A new certificate must work by the time that its holder has started.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
+/// The other nodes may be waiting for this one, if it must fetch the installation from them.
+const LOAD_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The parts of the stored installation that a node reads. `portcullis setup` defines the format.
 #[derive(Deserialize)]
@@ -62,47 +68,93 @@ fn membership(ledger: &Ledger, present: BTreeSet<u64>) -> Membership {
             .map(|(node, _)| node.0)
             .filter(|node| !known.contains(node)),
     );
+    let restored_at = ledger.former_clusters().map(|(_, _, at)| at.0).max();
     Membership {
         // Members of earlier releases do not record their keys.
-        is_closed: !departed.is_empty() && ledger.version() >= Version::V8.number(),
+        is_closed: (restored_at.is_some() || !departed.is_empty()) && ledger.version() >= Version::V8.number(),
         known,
         departed,
+        restored_at: restored_at.map(|ms| SystemTime::UNIX_EPOCH + Duration::from_millis(ms)),
     }
 }
 
-/// `own_list` is this machine's copy of the issued certificates. It has those that the cluster has yet to hear of.
-#[allow(clippy::disallowed_methods, reason = "a simulated node has no certificates")]
-pub(super) async fn follow(
+/// Starts following the register, and waits until it is loaded, so that a restart lets no forged certificate in.
+pub(super) async fn start(startup: &Startup, personal: &PersonalData, tasks: &Tasks) {
+    let (Some(identity), Some(tls)) = (&startup.identity, &startup.config.tls) else {
+        return;
+    };
+    let follower = &Follower {
+        identity: identity.clone(),
+        own_list: tls.revoked.as_ref().map(|crl| crl.with_file_name(ISSUED_FILE)),
+        node: startup.config.node.id,
+        consensus: startup.consensus.clone(),
+        stored: None,
+        applied: None,
+    };
+    let (loaded, stop) = (&CancellationToken::new(), &startup.stop);
+    supervise!(
+        tasks,
+        "certificate-register",
+        stop,
+        [follower, personal, loaded],
+        async move {
+            stop.run_until_cancelled(Box::pin(follower.run(personal, loaded))).await;
+        }
+    );
+    let _ = tokio::time::timeout(LOAD_TIMEOUT, loaded.cancelled()).await;
+}
+
+#[derive(Clone)]
+struct Follower {
     identity: Identity,
+    /// This machine's copy of the issued certificates. It has those that the cluster has yet to hear of.
     own_list: Option<PathBuf>,
     node: NodeId,
     consensus: Consensus,
-    personal: PersonalData,
-) {
-    let mut stored: Option<(Digest, Vec<u8>, Lists)> = None;
-    let mut applied: Option<(Digest, Membership, Option<SystemTime>)> = None;
-    loop {
-        let record = consensus.with_ledger(Ledger::installation_record);
-        if let Some(id) = record.filter(|id| stored.as_ref().is_none_or(|(known, ..)| known != id))
-            && let Ok(found) = personal.get(id).await
-            && let Some((authority, lists)) = found.found().and_then(|content| parse(&content))
-        {
-            stored = Some((id, authority, lists));
-        }
-        if let Some((id, authority, lists)) = &stored {
-            let present = consensus.members().into_keys().chain([node.0]).collect();
-            let membership = consensus.with_ledger(|ledger| membership(ledger, present));
-            let modified = own_list.as_ref().and_then(|file| file.metadata().ok()?.modified().ok());
-            let inputs = Some((*id, membership.clone(), modified));
-            if applied != inputs {
-                let own = own_list.as_ref().and_then(|file| std::fs::read_to_string(file).ok());
-                let mut lists = lists.clone();
-                lists.issued.extend(own.unwrap_or_default().lines().map(str::to_owned));
-                identity.set_register(Register::new(authority, lists, membership));
-                applied = inputs;
+    /// The record that was read last, with its CA and lists.
+    stored: Option<(Digest, Vec<u8>, Lists)>,
+    /// The record, the membership and the time of `own_list` from which the register was built.
+    applied: Option<(Option<Digest>, Membership, Option<SystemTime>)>,
+}
+
+impl Follower {
+    async fn run(mut self, personal: PersonalData, loaded: CancellationToken) {
+        loop {
+            let mut pause = POLL_INTERVAL;
+            if let Some(id) = self.consensus.with_ledger(Ledger::installation_record) {
+                self.apply();
+                if self.stored.as_ref().is_none_or(|(known, ..)| *known != id) {
+                    let content = personal.get(id).await.ok().and_then(|found| found.found());
+                    match content.and_then(|content| parse(&content)) {
+                        Some((authority, lists)) => self.stored = Some((id, authority, lists)),
+                        None => pause = LOAD_TIMEOUT,
+                    }
+                    self.apply();
+                }
             }
+            loaded.cancel();
+            tokio::time::sleep(pause).await;
         }
-        let is_behind = record.is_some() && record != stored.as_ref().map(|(id, ..)| *id);
-        tokio::time::sleep(POLL_INTERVAL * if is_behind { 10 } else { 1 }).await;
+    }
+
+    /// Rebuilds the register if its inputs have changed. Until a record has been read, the machine's own list serves.
+    #[allow(clippy::disallowed_methods, reason = "a simulated node has no certificates")]
+    fn apply(&mut self) {
+        let present = self.consensus.members().into_keys().chain([self.node.0]).collect();
+        let membership = self.consensus.with_ledger(|ledger| membership(ledger, present));
+        let modified = (self.own_list.as_ref()).and_then(|file| file.metadata().ok()?.modified().ok());
+        let record = self.stored.as_ref().map(|(id, ..)| *id);
+        let inputs = Some((record, membership.clone(), modified));
+        if self.applied == inputs || (record.is_none() && modified.is_none()) {
+            return;
+        }
+        let (authority, mut lists) = match &self.stored {
+            Some((_, authority, lists)) => (authority.clone(), lists.clone()),
+            None => (self.identity.ca_certificate(), Lists::default()),
+        };
+        let own = (self.own_list.as_ref()).and_then(|file| std::fs::read_to_string(file).ok());
+        lists.issued.extend(own.unwrap_or_default().lines().map(str::to_owned));
+        self.identity.set_register(Register::new(&authority, lists, membership));
+        self.applied = inputs;
     }
 }

@@ -34,8 +34,10 @@ impl Installation {
 
     /// Calls the node of `member` with one of this machine's certificates.
     async fn call(&self, member: &Self, identity: &str) -> Result<Value, String> {
+        // `whoami` needs no role, but fails for a node.
+        let command = if identity.contains("node") { "lane ls" } else { "whoami" };
         let line = format!(
-            "--identity {identity} whoami --timeout 3s --endpoint {}",
+            "--identity {identity} {command} --timeout 3s --endpoint {}",
             member.endpoint()
         );
         Box::pin(self.try_run(&line)).await
@@ -93,7 +95,7 @@ async fn a_replaced_members_files_open_neither_the_cluster_nor_its_next_backup()
     }))
     .await;
     stop(lost_setup).await;
-    let held = ["root", "gateway", "worker"].map(|name| format!("site/config/{name}.pem"));
+    let held = ["root", "gateway", "worker", "node"].map(|name| format!("site/config/{name}.pem"));
     let forged = ["system/root", "system/tos", "person/new", "node/1", "node/9"].map(|name| lost.forge(name));
     for identity in held.iter().chain(&forged[..4]) {
         lost.call(&first, identity).await.unwrap();
@@ -103,7 +105,7 @@ async fn a_replaced_members_files_open_neither_the_cluster_nor_its_next_backup()
     let third_setup = third.setup_without_port("--join member.token").await;
     third.run(&format!("pki issue --dir {CA_DIR} person ben")).await;
     for member in [&first, &third] {
-        for identity in held.iter().chain(&forged).chain([&"site/config/node.pem".to_owned()]) {
+        for identity in held.iter().chain(&forged) {
             wait_until_refused(&lost, member, identity).await;
         }
         lost.call(member, "system-tos.pem").await.unwrap();
@@ -137,6 +139,12 @@ async fn a_running_office_replaces_a_lost_recovery_key_and_a_restore_locks_out_t
     let lost_key = office.summary["recovery_key"].as_str().unwrap().to_owned();
     office.run(&format!("pki issue --dir {CA_DIR} system tos")).await;
     office.back_up_now().await;
+    // An unused token is withdrawn by replacing its node.
+    office.invite(&rebuilt, "").await;
+    rebuilt.unpack_token();
+    rebuilt.call(&office, "token.pem").await.unwrap();
+    office.invite(&rebuilt, "--replace 2").await;
+    wait_until_refused(&rebuilt, &office, "token.pem").await;
 
     let replaced = office.run("cluster backup-key --replace").await;
     let key = replaced["recovery_key"].as_str().unwrap();

@@ -49,6 +49,7 @@ impl Office {
             is_closed: !departed.is_empty(),
             known: [1, 2, 3].into(),
             departed: departed.iter().copied().collect(),
+            restored_at: None,
         };
         let lists = self.authority.lists().unwrap();
         Register::new(self.authority.certificate().as_bytes(), lists, membership)
@@ -108,6 +109,29 @@ fn a_machine_that_rejoins_keeps_its_keys_and_a_former_clusters_node_is_a_strange
         [Standing::Accepted; 2]
     );
     assert_eq!(standing(&register, &former_node), Standing::Stranger);
+}
+
+#[test]
+fn a_restore_ends_a_member_that_joined_after_the_backup_but_not_one_that_joins_later() {
+    let office = Office::new();
+    let [own, later] = [1, 4].map(|member| office.held("system/root", member, ""));
+    let node = office.held("node/4", 4, "");
+    let restored = |at| {
+        let membership = Membership {
+            is_closed: true,
+            known: [1].into(),
+            restored_at: Some(at),
+            ..Membership::default()
+        };
+        let lists = office.authority.lists().unwrap();
+        let register = Register::new(office.authority.certificate().as_bytes(), lists, membership);
+        [&own, &later, &node].map(|pem| standing(&register, pem))
+    };
+    assert_eq!(
+        restored(SystemTime::now() + DAY),
+        [Standing::Accepted, Standing::Unlisted, Standing::Stranger]
+    );
+    assert_eq!(restored(SystemTime::now() - DAY), [Standing::Accepted; 3]);
 }
 
 #[test]
