@@ -37,6 +37,8 @@ const STATE_FILE: &str = ".exchange.json";
 pub(super) const RESTART_MARKER: &str = ".restart-pending";
 /// What a plain member sends in place of a key once it uses its new certificate. Its earlier keys are then revoked.
 pub(super) const INSTALLED: &[u8] = b"installed";
+/// Nodes reread the list of certificates several times in this period, so a new one works when its command ends.
+const LIST_DELAY: Duration = Duration::from_millis(700);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 const CALL_TIMEOUT: Duration = Duration::from_secs(15);
 /// Attempts to store a change while other members store theirs.
@@ -128,9 +130,11 @@ pub(super) async fn store(
         content: content.into(),
     };
     match Box::pin(cluster.call(&request)).await {
-        Err(failure) if failure.reason.as_deref() == Some("INSTALLATION_CHANGED") => Ok(false),
-        result => result.map(|_| true).map_err(|failure| anyhow!("{failure}")),
+        Err(failure) if failure.reason.as_deref() == Some("INSTALLATION_CHANGED") => return Ok(false),
+        result => drop(result.map_err(|failure| anyhow!("{failure}"))?),
     }
+    tokio::time::sleep(LIST_DELAY).await;
+    Ok(true)
 }
 
 /// Returns whether no member of 0.7.0 can be left.
