@@ -43,7 +43,8 @@ pub(super) fn due_job(jobs: &v1::ListJobsResponse, scheduled_ms: u64, worker_sta
         // An unsuccessful test is repeated the next night.
         _ => test.id < last_good.id && test.requested_at_ms < scheduled_ms,
     });
-    needs_test.then_some(JobKind::TestRestore)
+    // An earlier backup may be that of a former cluster, or in another machine's directory.
+    (needs_test && last_good.finished_at_ms >= worker_started_ms).then_some(JobKind::TestRestore)
 }
 
 /// Returns whether the pause since the last backup is over, so that a change may be backed up now. The pause is at
@@ -77,6 +78,10 @@ mod tests {
 
     /// `history` is newest first, with times in hours. Backups are scheduled at midnight.
     fn due_at(hour: u64, history: &[(JobKind, JobState, u64)]) -> Option<JobKind> {
+        due_since(0, hour, history)
+    }
+
+    fn due_since(started: u64, hour: u64, history: &[(JobKind, JobState, u64)]) -> Option<JobKind> {
         let jobs = Vec::from_iter(history.iter().map(|&(kind, state, hour)| v1::Job {
             id: hour,
             kind: kind.into(),
@@ -94,7 +99,14 @@ mod tests {
             now_ms: hour * HOUR_MS,
             ..Default::default()
         };
-        due_job(&response, hour / 24 * 24 * HOUR_MS, 0)
+        due_job(&response, hour / 24 * 24 * HOUR_MS, started * HOUR_MS)
+    }
+
+    #[test]
+    fn a_worker_tests_no_backup_from_before_its_start() {
+        let backup = [(JobKind::Backup, JobState::Succeeded, 5)];
+        assert_eq!(due_since(4, 7, &backup), Some(JobKind::TestRestore));
+        assert_eq!(due_since(6, 7, &backup), None);
     }
 
     #[test]
