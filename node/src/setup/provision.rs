@@ -26,36 +26,18 @@ pub(super) async fn run(installation: &Installation, settings: &mut Settings) ->
     }
     let shell = RootShell(installation, settings);
     let deadline = Instant::now() + START_TIMEOUT;
-    let terminal = format!("--terminal={}", settings.terminal);
-    let mut grants = vec![
-        vec![ROOT_IDENTITY.name, "operator", REASON],
-        vec![GATEWAY_IDENTITY.name, "device", REASON],
-        vec![WORKER_IDENTITY.name, "worker", REASON],
-    ];
-    if settings.document_folder.is_some() {
-        grants.push(vec![DOCUMENTS_IDENTITY.name, "system", terminal.as_str(), REASON]);
-    }
-    // These fail until the node is up, has a quorum, and has caught up with it.
-    for grant in &grants {
-        while let Err(error) = shell.run("access grant", grant).await {
-            if Instant::now() > deadline {
-                return Err(error.context("the node is not ready"));
-            }
-            tokio::time::sleep(START_POLL_INTERVAL).await;
-        }
-    }
-    if !settings.provisioned {
+    let may_administer = grant_service_roles(&shell, deadline).await?;
+    if !may_administer {
+        crate::output::print_stderr(
+            "Root is no longer an administrator, so setup changes no role, account, policy or setting of the office.",
+        );
+    } else if !settings.provisioned {
         wait_for_root_grant(&shell, deadline).await?;
         activate_policy(&shell).await?;
     }
     register_scanner(&shell).await?;
-    if let Some(name) = &settings.pending_office {
-        shell.run("cluster set-office", &[&format!("--name={name}")]).await?;
-    }
-    if let Some(received) = settings.pending_manifests {
-        shell
-            .run("cluster set-office", &[&format!("--manifests={received}")])
-            .await?;
+    if may_administer {
+        set_office(&shell).await?;
     }
     let (status, own_id) = (
         wait_for_own_node(installation, settings).await?,
@@ -71,6 +53,58 @@ pub(super) async fn run(installation: &Installation, settings: &mut Settings) ->
     (settings.pending_office, settings.pending_manifests) = (None, None);
     write_gateway_environment(installation, settings)?;
     installation.save_settings(settings)
+}
+
+/// Grants the roles of root and the services. Returns false if root's administrator role was revoked.
+async fn grant_service_roles(shell: &RootShell<'_>, deadline: Instant) -> anyhow::Result<bool> {
+    let settings = shell.1;
+    let terminal = format!("--terminal={}", settings.terminal);
+    let mut grants = vec![
+        vec![ROOT_IDENTITY.name, "operator", REASON],
+        vec![GATEWAY_IDENTITY.name, "device", REASON],
+        vec![WORKER_IDENTITY.name, "worker", REASON],
+    ];
+    if settings.document_folder.is_some() {
+        grants.push(vec![DOCUMENTS_IDENTITY.name, "system", terminal.as_str(), REASON]);
+    }
+    // These fail until the node is up, has a quorum, and has caught up with it.
+    for grant in &grants {
+        while let Err(error) = shell.run("access grant", grant).await {
+            let is_denied = error.to_string().contains("NOT_PERMITTED");
+            if is_denied && is_root_demoted(shell).await {
+                return Ok(false);
+            }
+            if Instant::now() > deadline {
+                return Err(error.context(match is_denied {
+                    true => {
+                        "root has no role; have an administrator run `portcullis access grant system/root operator`"
+                    }
+                    false => "the node is not ready",
+                }));
+            }
+            tokio::time::sleep(START_POLL_INTERVAL).await;
+        }
+    }
+    Ok(true)
+}
+
+/// Returns whether root has the roles that an earlier setup gave it, but is no administrator any more.
+async fn is_root_demoted(shell: &RootShell<'_>) -> bool {
+    let login = shell.run("whoami", &[]).await.unwrap_or_default();
+    let has_role = |role: &str| array_items(&login["grants"]).iter().any(|grant| grant["role"] == role);
+    has_role("operator") && !has_role("administrator")
+}
+
+async fn set_office(shell: &RootShell<'_>) -> anyhow::Result<()> {
+    if let Some(name) = &shell.1.pending_office {
+        shell.run("cluster set-office", &[&format!("--name={name}")]).await?;
+    }
+    if let Some(received) = shell.1.pending_manifests {
+        shell
+            .run("cluster set-office", &[&format!("--manifests={received}")])
+            .await?;
+    }
+    Ok(())
 }
 
 /// Returns the status of this machine's node once it is ready. Other commands also succeed through other members.
@@ -201,12 +235,12 @@ async fn add_observe_only_scanner(shell: &RootShell<'_>, terminal: &str) -> anyh
     Ok(())
 }
 
-/// Returns an invitation for the administrator, unless they have enrolled or were removed.
+/// Returns an invitation for the administrator, unless they have enrolled or were removed, or root may not invite.
 pub(super) async fn invite_administrator(
     installation: &Installation,
     settings: &mut Settings,
 ) -> anyhow::Result<Option<String>> {
-    if settings.plain {
+    if settings.plain || is_root_demoted(&RootShell(installation, settings)).await {
         return Ok(None);
     }
     let (shell, admin) = (RootShell(installation, settings), settings.admin.as_str());

@@ -4,6 +4,7 @@ mod backup_key;
 mod clients;
 mod members;
 mod restore;
+mod revoked_root;
 mod theft;
 
 use std::path::{Path, PathBuf};

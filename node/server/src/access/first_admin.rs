@@ -1,12 +1,17 @@
 //! Bootstraps the first administrator, and recovers access when the last one is lost. The name in a node's
 //! configuration file is granted the role, once each time that name changes. This is safe, because anyone who can write
 //! that file already has the node's private key. The decision log records the grant.
+//!
+//! A node that has no record of an earlier name, such as a new one, cannot tell a change from an outdated file. It
+//! never grants a role that was revoked.
 
 use std::time::Duration;
 
 use portcullis_consensus::{Consensus, Consistency};
 use portcullis_domain::access::{Grant, Name, Role};
+use portcullis_domain::codec::{from_bytes, to_bytes};
 use portcullis_domain::command::ExternalBody;
+use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::id::NodeId;
 use portcullis_domain::outcome::Outcome;
 use tokio_util::sync::CancellationToken;
@@ -18,6 +23,7 @@ use crate::platform::Platform;
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// The timeout of a quorum read.
 const QUORUM_READ_TIMEOUT: Duration = Duration::from_secs(5);
+const ENTRIES_PER_READ: usize = 4096;
 
 /// Grants the role to the configured name, unless this node already did so for that name. Retries until `stop`.
 pub async fn grant_first_administrator(
@@ -30,13 +36,13 @@ pub async fn grant_first_administrator(
 ) {
     let applied = AppliedSetting::new(&data_dir, "administrator", &platform);
     let grant = async {
-        if applied.read().await.is_some_and(|before| before == name.to_string()) {
+        let before = applied.read().await;
+        if before == Some(name.to_string()) {
             return;
         }
-        while !propose_grant(&consensus, node, &name).await {
+        while !propose_grant(&consensus, node, &name, before.is_some()).await {
             tokio::time::sleep(RETRY_DELAY).await;
         }
-        tracing::info!(%name, "granted the administrator role as configured in access.administrator");
         applied.write(&name.to_string()).await;
     };
     tokio::select! {
@@ -46,7 +52,7 @@ pub async fn grant_first_administrator(
 }
 
 /// Returns false if the proposal must be retried.
-async fn propose_grant(consensus: &Consensus, node: NodeId, name: &Name) -> bool {
+async fn propose_grant(consensus: &Consensus, node: NodeId, name: &Name, is_changed_setting: bool) -> bool {
     let Ok(view) = consensus.read_within(Consistency::Quorum, QUORUM_READ_TIMEOUT).await else {
         return false;
     };
@@ -54,12 +60,28 @@ async fn propose_grant(consensus: &Consensus, node: NodeId, name: &Name) -> bool
     if view.ledger.cluster().is_none() {
         return false;
     }
+    let grant = Grant {
+        name: name.clone(),
+        role: Role::Administrator,
+        terminal: None,
+    };
+    // A needless proposal could arrive after a revocation.
+    if view.ledger.grants().any(|(existing, _)| *existing == grant) {
+        return true;
+    }
+    // The last administrator cannot be revoked, so a cluster without one has revoked none.
+    if !is_changed_setting && view.ledger.administrator_count() > 0 {
+        match was_revoked(consensus, &grant, view.log_size).await {
+            Some(false) => {}
+            Some(true) => {
+                tracing::info!(%name, "the role of access.administrator was revoked, so it is not granted again");
+                return true;
+            }
+            None => return false,
+        }
+    }
     let grant = ExternalBody::GrantRole {
-        grant: Grant {
-            name: name.clone(),
-            role: Role::Administrator,
-            terminal: None,
-        },
+        grant,
         reason: format!("named in the file of {node}"),
     };
     let request = format!("administrator-{node}-{}", view.ledger.last_command_no().0);
@@ -67,11 +89,34 @@ async fn propose_grant(consensus: &Consensus, node: NodeId, name: &Name) -> bool
         return true;
     };
     match consensus.propose(vec![command]).await.pop() {
-        Some(Ok(Outcome::Applied(_))) => true,
+        Some(Ok(Outcome::Applied(_))) => {
+            tracing::info!(%name, "granted the administrator role as configured in access.administrator");
+            true
+        }
         Some(Ok(Outcome::Refused(refusal))) => {
             tracing::error!(%refusal, "cannot grant the role to the configured administrator");
             true
         }
         _ => false,
     }
+}
+
+/// Searches the decision log for a revocation of `grant`. Returns `None` while a part of the log cannot be read.
+async fn was_revoked(consensus: &Consensus, grant: &Grant, log_size: u64) -> Option<bool> {
+    let (name, mut next) = (to_bytes(&grant.name), 0);
+    while next < log_size {
+        let entries = consensus.entries(next, ENTRIES_PER_READ).await.ok()?;
+        next = entries.last()?.0 + 1;
+        for (_, leaf) in &entries {
+            // Few entries have the name, and only those are decoded.
+            if leaf.windows(name.len()).any(|bytes| bytes == name)
+                && let Event::RoleRevoked { grant: revoked, .. } = from_bytes::<Leaf>(leaf).ok()?.event
+                && revoked.covers(grant)
+            {
+                return Some(true);
+            }
+        }
+        tokio::task::yield_now().await;
+    }
+    Some(false)
 }
