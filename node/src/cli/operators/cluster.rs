@@ -15,6 +15,7 @@ use super::backup::{BackupArgs, CheckBackupArgs, TestRestoreArgs};
 use super::node::NodeRunArgs;
 use super::promote::PromoteArgs;
 use super::restore::{RecoverArgs, RestoreArgs};
+use super::secrets::{self, ReplaceSecretsArgs};
 use super::upgrade;
 use super::upgrade::UpgradeCommand;
 use super::wait::WaitArgs;
@@ -138,6 +139,14 @@ Example:
         #[command(flatten)]
         options: RequestOptions,
     },
+    /// After a theft, replace the secrets that were on a member's disk, and list who must replace the rest.
+    ///
+    /// Remove the stolen member first. The command replaces the keys of the random draw and the log, and the secrets of
+    /// webhooks. Nobody is locked out, and it is safe to repeat. The exit code is 11 if a webhook has failed.
+    #[command(after_help = "\
+Example:
+  portcullis cluster replace-secrets --reason \"machine 2 was stolen\"")]
+    ReplaceSecrets(ReplaceSecretsArgs),
     /// Back up a node on this machine: state, decision log, raw readings, personal data and access log.
     ///
     /// The node can keep running. A backup to a directory is full. A backup to a store (URL) is incremental and prunes
@@ -248,6 +257,7 @@ pub(crate) async fn run(cluster: &Cluster, output: &mut Output, command: Cluster
             )
         }
         ClusterCommand::Replace { old, with, options } => replace(cluster, output, old, &with, &options).await,
+        ClusterCommand::ReplaceSecrets(args) => Box::pin(secrets::replace(cluster, output, args)).await,
         ClusterCommand::TransferLeader { node, options } => transfer_leader(cluster, output, node, &options).await,
         ClusterCommand::Upgrade(command) => upgrade::run(cluster, output, command).await,
         ClusterCommand::SetCopies {

@@ -13,6 +13,7 @@ pub(super) mod node;
 pub(super) mod promote;
 pub(super) mod replay;
 pub(super) mod restore;
+pub(super) mod secrets;
 pub(super) mod shell;
 pub(super) mod standby;
 pub(super) mod upgrade;
