@@ -35,7 +35,7 @@ step = int(time.time()) // 30 + int(sys.argv[2])
 mac = hmac.digest(base64.b32decode(sys.argv[1]), step.to_bytes(8, 'big'), 'sha1')
 print('%06d' % (int.from_bytes(mac[mac[19] & 15:][:4], 'big') % 2**31 % 10**6), end='')";
 
-async fn totp_code(key: &str, offset: &str) -> String {
+pub(crate) async fn totp_code(key: &str, offset: &str) -> String {
     let output = Command::new("python3")
         .args(["-c", TOTP_SCRIPT, key, offset])
         .output()
@@ -263,7 +263,7 @@ async fn collect_otlp_requests(stream: TcpStream, received: Arc<Mutex<Vec<u8>>>)
     Ok(())
 }
 
-fn files_under(path: &Path) -> Vec<PathBuf> {
+pub(crate) fn files_under(path: &Path) -> Vec<PathBuf> {
     match std::fs::read_dir(path) {
         Ok(entries) => entries.flat_map(|entry| files_under(&entry.unwrap().path())).collect(),
         Err(_) => Vec::from_iter(path.is_file().then(|| path.to_owned())),

@@ -73,6 +73,7 @@ mod scan_ids;
 mod scanner_lanes;
 mod scanners;
 mod search;
+mod secrets;
 mod security;
 mod sensor_kinds;
 mod sharing;

@@ -20,7 +20,12 @@ const CONTENT_BYTES_MAX: usize = 2 << 20;
 const REPEATED_CALLS: usize = 25;
 
 /// Calls `node` with the certificate in `{caller}.pem`.
-async fn call_as<R: Call>(port: &TestSeaport, caller: &str, node: usize, request: &R) -> Result<R::Answer, Status> {
+pub(crate) async fn call_as<R: Call>(
+    port: &TestSeaport,
+    caller: &str,
+    node: usize,
+    request: &R,
+) -> Result<R::Answer, Status> {
     let file = port.path(&format!("{caller}.pem"));
     let Ok(Credentials::Certificate(identity)) = Credentials::read(Path::new(&file)) else {
         panic!("{caller} has no certificate");
