@@ -457,7 +457,9 @@ def two_officers_lift_the_hold(office: Office) -> None:
 
 
 def check_week_4(office: Office) -> None:
-    assert not office.alarms("exit", "late", "alone", "account", "record", "backup")
+    # The pilot's only machine keeps the default destination, and nobody has typed its recovery key back.
+    alarms = set(office.alarms("exit", "late", "alone", "account", "record", "backup"))
+    assert alarms <= {"backup:device:1", "backup:key:1"}, alarms
     # No week has passed, and a drill needs three nodes.
     office.senior.checks_criteria({"gate": "manual", "exits": "open", "drill": "open", "outage": "manual"})
     office.senior.sees("#criterion-exits", like("pilot-exits-now", count=0))
