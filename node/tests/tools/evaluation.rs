@@ -120,3 +120,36 @@ async fn errors_identify_the_invalid_input() {
     assert!(records_error.contains("Declaration ID"), "{records_error}");
     assert!(!Path::new("never-written.risk").exists());
 }
+
+#[tokio::test]
+async fn schedule_plays_own_lanes_and_reports_the_bound() {
+    let folder = tempfile::tempdir().unwrap();
+    let [arrivals, lanes] = ["day.csv", "lanes.csv"].map(|name| folder.path().join(name).to_str().unwrap().to_owned());
+    // The lane opens after an hour: too late for the first deadline, and just in time for the second.
+    let day = "0,,radiography,0\n".repeat(20) + "10,600,radiography,0\n20,3700,radiography,0\n";
+    std::fs::write(&arrivals, format!("ready_s,due_s,needs,priority\n{day}")).unwrap();
+    std::fs::write(&lanes, "sensors,cycle_s,closed_s\nradiography,60,0-3600\n").unwrap();
+    let report = run_json(&[
+        "evaluate",
+        "schedule",
+        "--arrivals",
+        &arrivals,
+        "--lane-file",
+        &lanes,
+        "--steady",
+    ])
+    .await;
+    assert_eq!(report["late_bound"], 0.5, "{report}");
+    for (index, name, late) in [
+        (0, "planner", 0.5),
+        (1, "first come", 1.0),
+        (2, "earliest deadline", 1.0),
+    ] {
+        let result = &report["by_sending"][index];
+        assert_eq!(
+            (result["sending"].as_str(), result["late"].as_f64()),
+            (Some(name), Some(late)),
+            "{report}"
+        );
+    }
+}
