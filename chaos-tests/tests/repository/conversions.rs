@@ -22,6 +22,7 @@ const EXCEPTIONS: &[(&str, &str, &str)] = &[
     ("personal/pieces.rs", "decode_id", "part of the framing of portcullis-personal's records"),
     ("personal/pieces.rs", "tombstone", "part of the framing of portcullis-personal's records"),
     ("personal/replica.rs", "decode_record", "reads portcullis-personal's `Record` from bytes"),
+    ("personal/replica.rs", "encode_record", "writes portcullis-personal's `Record` as bytes"),
     ("selector/hits.rs", "encode", "converts the server's `MatchedEntry`"),
     ("services/access_log.rs", "to_looks", "converts the entries of the server's access log"),
     ("services/access.rs", "explain", "evaluates the server's RBAC table"),
