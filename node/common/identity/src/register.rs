@@ -12,7 +12,7 @@ use rustls::pki_types::pem::PemObject as _;
 use x509_cert::Certificate;
 use x509_cert::der::{Decode as _, Encode as _};
 
-use crate::authority::replicas::{Lists, is_node, key_digest, latest_member};
+use crate::authority::replicas::{Lists, is_node, key_digest, latest_member, serial_of};
 use crate::authority::{IssuanceRecord, parse_records};
 
 /// What the ledger says about the nodes.
@@ -128,10 +128,6 @@ fn valid_records(records: &[IssuanceRecord], departed: &BTreeSet<u64>) -> Vec<Is
         None => !record.revoked && !members_names.contains(&record.name),
     };
     records.iter().filter(is_valid).cloned().collect()
-}
-
-pub(crate) fn serial_of(certificate: &Certificate) -> String {
-    hex::encode(certificate.tbs_certificate().serial_number().as_bytes())
 }
 
 fn key_of(certificate: &Certificate) -> Option<String> {

@@ -23,7 +23,10 @@ impl Installation {
 
     /// Makes a backup on this machine, after all that has happened so far.
     async fn back_up_now(&self) {
-        let line = format!("cluster backup --config site/config/node.toml --to {}", self.store());
+        let line = format!(
+            "--identity site/config/worker.pem cluster backup --config site/config/node.toml --to {}",
+            self.store()
+        );
         self.wait_for(&line, |_| true).await;
     }
 

@@ -17,7 +17,6 @@ use super::{
     file_error, new_key, write_secret,
 };
 use crate::files::FileError;
-use crate::register::serial_of;
 
 /// The length of an uncompressed P-256 point.
 const PUBLIC_KEY_BYTES: usize = 65;
@@ -171,6 +170,10 @@ pub(crate) fn key_digest(public_key: &[u8]) -> String {
 pub(crate) fn latest_member(records: &[IssuanceRecord], key: &str) -> Option<u64> {
     let with_key = records.iter().filter(|record| record.key.as_deref() == Some(key));
     with_key.max_by_key(|record| (record.ends, record.member))?.member
+}
+
+pub(crate) fn serial_of(certificate: &x509_cert::Certificate) -> String {
+    hex::encode(certificate.tbs_certificate().serial_number().as_bytes())
 }
 
 pub(crate) fn is_node(record: &IssuanceRecord) -> bool {
