@@ -1,6 +1,7 @@
 //! Tests that secrets and personal data stay on the nodes, and that stolen secrets can be replaced.
 
 mod office;
+mod replacement;
 mod search;
 
 use std::collections::BTreeSet;

@@ -39,7 +39,7 @@ pub(super) fn word(field: &str) -> String {
 pub(super) struct Office {
     pub(super) port: TestSeaport,
     /// The webhook's receiver.
-    _receiver: TcpListener,
+    pub(super) receiver: TcpListener,
     /// Never responds.
     mail_server: TcpListener,
     /// Markers that nodes store as they are.
@@ -57,7 +57,7 @@ impl Office {
         let url = format!("http://{}/", receiver.local_addr().unwrap());
         let mut office = Self {
             port: TestSeaport::launch_with_config(&format!("[webhooks]\nallow = [{url:?}]\n")).await,
-            _receiver: receiver,
+            receiver,
             mail_server: TcpListener::bind("127.0.0.1:0").await.unwrap(),
             stored: Vec::new(),
             transient: Vec::new(),
