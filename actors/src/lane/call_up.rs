@@ -9,6 +9,7 @@ use portcullis_domain::lane::Lane;
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::message::ToDevice;
 use portcullis_domain::schedule::PULL_FORWARD_MS;
+use portcullis_domain::version::Rule;
 use tokio::time::Instant;
 use tracing::{debug, info};
 
@@ -20,6 +21,7 @@ const REFILL_MS: u64 = 15_000;
 const REFILL_DELAY: Duration = Duration::from_millis(300);
 /// A call-up lasts at most this multiple of its timeout, behind an occupied lane or with extensions.
 const LONGEST_TIMEOUT_FACTOR: u64 = 6;
+const UNANSWERED_BEFORE_EXTENSION: u8 = 3;
 
 /// The call-up of the lane's next container.
 pub(super) struct CallUpState {
@@ -55,6 +57,7 @@ impl LaneActor {
             {
                 self.call_up_extension_ms /= 2;
             }
+            self.count_unanswered(ended.created_at);
         }
         let Some(case) = case else { return };
         if self.call_up.is_none() {
@@ -77,7 +80,8 @@ impl LaneActor {
         let is_lane_empty = lane.current.is_none()
             && self.pass.is_none()
             && self.context.now().millis_since(self.idle_since) >= PULL_FORWARD_MS;
-        let timeout_ms = match is_lane_empty {
+        // Under the earlier rule, an absent truck loses its turn, and a late one extends nothing.
+        let timeout_ms = match is_lane_empty && ledger.is_rule_active(Rule::AbsentTrucksKeepTheirTurn) {
             true => self.context.config.call_up_ms + self.call_up_extension_ms,
             false => self.context.config.call_up_ms * LONGEST_TIMEOUT_FACTOR,
         };
@@ -113,7 +117,19 @@ impl LaneActor {
         }
     }
 
-    /// Gives trucks more time, because one came after its call-up had ended. Each punctual truck halves the extension.
+    /// Extends call-ups after several in a row have expired: a terminal may turn late trucks back, so that none arrives.
+    fn count_unanswered(&mut self, called_at: Timestamp) {
+        if self.was_call_up_answered {
+            self.unanswered_call_ups = 0;
+        } else if self.context.now().millis_since(called_at) >= self.context.config.call_up_ms {
+            self.unanswered_call_ups = (self.unanswered_call_ups + 1) % UNANSWERED_BEFORE_EXTENSION;
+            if self.unanswered_call_ups == 0 {
+                self.extend_call_ups();
+            }
+        }
+    }
+
+    /// Gives trucks more time, because they come after their call-ups have ended. Each punctual truck halves the extension.
     pub(super) fn extend_call_ups(&mut self) {
         let timeout_ms = self.context.config.call_up_ms;
         self.call_up_extension_ms =

@@ -137,6 +137,8 @@ pub(crate) struct LaneActor {
     slot_freed_at: Option<(Timestamp, Instant)>,
     /// Whether the previous call-up ended with the start of its pass.
     was_call_up_answered: bool,
+    /// The call-ups that have expired since the last answered one or the last extension.
+    unanswered_call_ups: u8,
     /// Added to the timeout of call-ups after trucks came too late, so that a port with long drives keeps moving.
     call_up_extension_ms: u64,
     idle_since: Timestamp,
@@ -171,6 +173,7 @@ impl ActorBehaviour for LaneActor {
             cycles: CycleMeter::default(),
             slot_freed_at: None,
             was_call_up_answered: false,
+            unanswered_call_ups: 0,
             call_up_extension_ms: 0,
             idle_since: Timestamp::ZERO,
             last_report: None,

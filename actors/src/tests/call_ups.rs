@@ -160,3 +160,14 @@ async fn lane_waits_longer_once_a_truck_has_come_late() {
     assert!(port.cluster.case(second).conclusion.is_some());
     assert_eq!(port.cluster.case(second).missed_call_ups(), 0);
 }
+
+#[tokio::test(start_paused = true)]
+async fn lane_waits_longer_once_three_trucks_in_a_row_have_not_come() {
+    let mut port = Port::with_queue(6).await;
+    for _ in 0..3 {
+        port.next_call_up().await;
+    }
+    let fourth = port.next_call_up().await;
+    port.arrive_after(8 * MINUTE_MS, fourth).await;
+    port.cluster.wait_for_conclusion(fourth).await;
+}
