@@ -386,13 +386,13 @@ impl Heartbeats {
             }
             senders.reconcile(&others, |node, address, stop| {
                 let client = HeartbeatServiceClient::new(connector(address, Some(node.0)));
-                let heartbeats = &self;
+                let (heartbeats, connector, address) = (&self, &connector, &address.to_owned());
                 supervise!(
                     self.tasks(),
                     "heartbeats",
                     stop,
-                    [heartbeats, client],
-                    heartbeats.send(node, client, stop)
+                    [heartbeats, client, connector, address],
+                    heartbeats.send(node, client, move || connector(&address, None), stop)
                 );
             });
             self.update_quorum();
@@ -409,8 +409,10 @@ impl Heartbeats {
         self,
         to: NodeId,
         mut client: HeartbeatServiceClient<tonic::transport::Channel>,
+        connect_to_any_node: impl Fn() -> tonic::transport::Channel,
         stop: CancellationToken,
     ) {
+        let mut occupant = None;
         let mut last_rejection: Option<String> = None;
         let mut ticks = tokio::time::interval(self.inner.timing.beat);
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
@@ -434,6 +436,15 @@ impl Heartbeats {
                         return;
                     }
                     self.record_if_other_cluster(to, &status);
+                    // A successor that was restored at this address has another node id. Only its rejection counts.
+                    if is_other_identity(&status) {
+                        let occupant =
+                            occupant.get_or_insert_with(|| HeartbeatServiceClient::new(connect_to_any_node()));
+                        let probe = occupant.beat(encode_heartbeat(&self.local_heartbeat()));
+                        if let Ok(Err(rejection)) = tokio::time::timeout(rpc_timeout, probe).await {
+                            self.record_if_other_cluster(to, &rejection);
+                        }
+                    }
                     // Connection errors are normal while a node is down, but a rejection indicates misconfiguration.
                     let misconfigured = matches!(status.code(), Code::FailedPrecondition | Code::InvalidArgument);
                     if misconfigured && last_rejection.as_deref() != Some(status.message()) {
@@ -523,7 +534,10 @@ impl Heartbeats {
 #[portcullis_macros::grpc_service]
 impl HeartbeatService for Heartbeats {
     async fn beat(&self, request: Request<pb::BeatRequest>) -> Result<Response<pb::BeatResponse>, Status> {
-        let caller = Caller::from_request(&request);
+        let (caller, is_listed) = (
+            Caller::from_request(&request),
+            crate::access::refuse_stranger(request.extensions()),
+        );
         let mut request = request.into_inner();
         let building_indexes = std::mem::take(&mut request.building_indexes);
         let heartbeat = decode_heartbeat(request);
@@ -535,6 +549,7 @@ impl HeartbeatService for Heartbeats {
         if heartbeat.cluster != self.inner.cluster {
             return Err(self.reject_other_cluster(heartbeat.node, heartbeat.cluster));
         }
+        is_listed?;
         let (node, boot) = (heartbeat.node, heartbeat.boot);
         let view = self.inner.consensus.view();
         let enrolment = view.ledger.enrolment(node);
@@ -594,6 +609,15 @@ impl HeartbeatService for Heartbeats {
             unix_time_ms: self.inner.port_time.unix_ms(),
         })))
     }
+}
+
+/// Returns whether a call failed because the server's certificate is another node's.
+fn is_other_identity(status: &Status) -> bool {
+    let mut causes = std::iter::successors(std::error::Error::source(status), |cause| cause.source());
+    causes.any(|cause| {
+        let error = cause.downcast_ref::<std::io::Error>();
+        error.is_some_and(|error| error.kind() == std::io::ErrorKind::PermissionDenied)
+    })
 }
 
 /// Returns the message if a rejection means that this node must stop: it was removed, its ID is bound to another data

@@ -80,6 +80,18 @@ pub struct Caller {
 pub struct AuthContext {
     proof: Authentication,
     session: Option<Digest>,
+    is_stranger: bool,
+}
+
+/// Refuses a caller whose certificate names a node of another cluster, and may be forged.
+pub(crate) fn refuse_stranger(extensions: &tonic::Extensions) -> Result<(), Status> {
+    match extensions
+        .get::<AuthContext>()
+        .is_some_and(|context| context.is_stranger)
+    {
+        true => Err(members::stranger_refusal()),
+        false => Ok(()),
+    }
 }
 
 impl Caller {
@@ -90,7 +102,7 @@ impl Caller {
 
     /// Not generic, so that it is compiled once instead of once for each gRPC method.
     fn from_parts(extensions: &tonic::Extensions, metadata: &tonic::metadata::MetadataMap) -> Self {
-        let AuthContext { proof, session } = extensions.get().cloned().unwrap_or_default();
+        let AuthContext { proof, session, .. } = extensions.get().cloned().unwrap_or_default();
         Self {
             proof,
             session,
@@ -247,6 +259,7 @@ impl Access {
             return self.admit_peer(peer, path, claimed_node_id).map(|()| AuthContext {
                 proof: peer.proof.clone(),
                 session: None,
+                is_stranger: peer.is_stranger,
             });
         };
         match self.sessions.authenticate(peer, token) {
@@ -258,13 +271,21 @@ impl Access {
                 };
                 self.admit_peer(&peer, path, None)?;
                 let session = Some(session);
-                Ok(AuthContext { proof, session })
+                Ok(AuthContext {
+                    proof,
+                    session,
+                    is_stranger: peer.is_stranger,
+                })
             }
             // A user who is logging in again may still present an expired session.
             Err(_) if methods::is_public(path) => {
                 self.admit_peer(peer, path, None)?;
                 let proof = peer.proof.clone();
-                Ok(AuthContext { proof, session: None })
+                Ok(AuthContext {
+                    proof,
+                    session: None,
+                    is_stranger: peer.is_stranger,
+                })
             }
             Err(status) => {
                 self.rate_limiter.penalize(peer);

@@ -179,3 +179,32 @@ async fn a_running_office_replaces_a_lost_recovery_key_and_a_restore_locks_out_t
     rebuilt.read_backup_of(&office).await.unwrap();
     stop(setup).await;
 }
+
+#[tokio::test]
+#[ignore = "slow: setup"]
+async fn an_office_freezes_when_it_meets_its_successor_under_a_new_node_id() {
+    let (mut first, mut second, mut rebuilt) = (Installation::new(), Installation::new(), Installation::new());
+    let first_setup = first.setup("--address 127.0.0.1").await;
+    std::fs::write(rebuilt.path("key.txt"), first.summary["recovery_key"].as_str().unwrap()).unwrap();
+    first.invite(&second, "").await;
+    let second_setup = second.setup_without_port("--join member.token").await;
+    first.back_up_now().await;
+    stop(second_setup).await;
+    stop(first_setup).await;
+
+    rebuilt.port = second.port;
+    let restore = format!("--address 127.0.0.1 --restore {} --recovery-key key.txt", first.store());
+    let rebuilt_setup = rebuilt.setup(&restore).await;
+    assert_eq!(rebuilt.summary["node"], 3);
+    let first_setup = first.setup("").await;
+    let has_met = |listed: &Value| {
+        ["split:1", "recovery:frozen"]
+            .iter()
+            .all(|name| listed.to_string().contains(name))
+    };
+    first
+        .wait_for(&format!("alarm ls --endpoint {}", first.endpoint()), has_met)
+        .await;
+    stop(first_setup).await;
+    stop(rebuilt_setup).await;
+}
