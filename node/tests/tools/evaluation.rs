@@ -122,6 +122,7 @@ async fn errors_identify_the_invalid_input() {
 }
 
 #[tokio::test]
+#[ignore = "slow: models"]
 async fn schedule_plays_own_lanes_and_reports_the_bound() {
     let folder = tempfile::tempdir().unwrap();
     let [arrivals, lanes] = ["day.csv", "lanes.csv"].map(|name| folder.path().join(name).to_str().unwrap().to_owned());

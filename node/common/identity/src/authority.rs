@@ -23,8 +23,8 @@ use x509_cert::der::Decode as _;
 
 use crate::constraints::Constraints;
 use crate::files::{FileError, read_certificates};
+use crate::names::read_name_and_expiry;
 use crate::revoked::CrlFile;
-use crate::tls::read_name_and_expiry;
 
 /// Certificates are backdated by this much to tolerate clock skew.
 const BACKDATE: Duration = Duration::from_secs(300);

@@ -47,6 +47,6 @@ pub mod web_certificate;
 
 pub use anonymous_client::AnonymousClient;
 pub use files::{FileError, IdentityFiles};
-pub use names::NameRule;
-pub use tls::{ExpectedPeer, Identity, read_name_and_expiry};
+pub use names::{NameRule, read_name_and_expiry};
+pub use tls::{ExpectedPeer, Identity};
 pub use validity::Validity;

@@ -3,9 +3,15 @@
 //! The built-in CA, like any SPIFFE CA, identifies subjects by URI. Its URIs end in a cluster identity, as in
 //! `spiffe://north/node/3`. For other CAs, the operator configures mapping rules.
 
+use std::path::Path;
+use std::time::SystemTime;
+
 use portcullis_domain::access::Name;
 use rustls::pki_types::CertificateDer;
 use webpki::EndEntityCert;
+
+use crate::files::{FileError, read_certificates};
+use crate::validity::Validity;
 
 /// Maps a certificate name to a cluster identity, such as `spiffe://corp/ns/port/sa/node-*` to `node/*`. Either both
 /// patterns contain one `*`, or neither does.
@@ -61,6 +67,26 @@ fn domain(uri: &str) -> Option<String> {
 /// Fails unless the certificate maps to exactly one valid identity.
 pub fn name_of(certificate: &CertificateDer<'_>, rules: &[NameRule]) -> Result<Name, String> {
     resolve_name(certificate, rules, None)
+}
+
+/// Returns the identity and expiry time of the certificate in a file.
+///
+/// # Errors
+/// Fails if the file contains no certificate, or the certificate maps to no name.
+pub fn read_name_and_expiry(path: &Path) -> Result<(Name, SystemTime), FileError> {
+    let to_error = |reason: String| FileError {
+        path: path.to_owned(),
+        why: reason,
+    };
+    let chain = read_certificates(path)?;
+    let (leaf, intermediates) = chain
+        .split_first()
+        .ok_or_else(|| to_error("the file contains no PEM or DER certificate".to_owned()))?;
+    let name = name_of(leaf, &[]).map_err(to_error)?;
+    Ok((
+        name,
+        Validity::from_chain(leaf, intermediates.iter()).map_err(to_error)?.ends,
+    ))
 }
 
 fn resolve_name(

@@ -27,7 +27,7 @@ use tokio::sync::watch;
 use tokio_rustls::{TlsAcceptor, TlsConnector, client, server};
 use webpki::EndEntityCert;
 
-use crate::files::{FileError, Fingerprint, IdentityFiles, TlsMaterial, check_key_permissions, read_certificates};
+use crate::files::{FileError, Fingerprint, IdentityFiles, TlsMaterial, check_key_permissions};
 use crate::names::{NameMapper, NameRule, domains_of, name_of};
 use crate::register::{Register, Standing};
 use crate::revoked::{Revocations, Serial};
@@ -593,26 +593,6 @@ impl TlsState {
             material,
         })
     }
-}
-
-/// Returns the identity and expiry time of the certificate in a file.
-///
-/// # Errors
-/// Fails if the file contains no certificate, or the certificate maps to no name.
-pub fn read_name_and_expiry(path: &Path) -> Result<(Name, SystemTime), FileError> {
-    let to_error = |reason: String| FileError {
-        path: path.to_owned(),
-        why: reason,
-    };
-    let chain = read_certificates(path)?;
-    let (leaf, intermediates) = chain
-        .split_first()
-        .ok_or_else(|| to_error("the file contains no PEM or DER certificate".to_owned()))?;
-    let name = name_of(leaf, &[]).map_err(to_error)?;
-    Ok((
-        name,
-        Validity::from_chain(leaf, intermediates.iter()).map_err(to_error)?.ends,
-    ))
 }
 
 /// Returns a crypto provider that prefers the fastest post-quantum key exchange. The library's default would offer a
