@@ -6,6 +6,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context as _, anyhow, bail, ensure};
+use futures::StreamExt as _;
+use futures::stream::FuturesUnordered;
 use portcullis_client::identity::{Credentials, connect_as, set_credentials};
 use portcullis_domain::access::{Name, NameKind};
 use portcullis_domain::outcome::RefusalReason;
@@ -144,23 +146,36 @@ async fn is_upgraded(cluster: &Cluster) -> anyhow::Result<bool> {
 }
 
 /// Fetches with the node's certificate. That is how a machine learns that root's is revoked, or its node removed.
+/// It asks all members, because a removed node has no quorum to answer with.
 async fn fetch_as_node(
     installation: &Installation,
     settings: &Settings,
 ) -> anyhow::Result<v1::GetInstallationResponse> {
     let files = IdentityFiles::from_bundle(installation.config_path(NODE_IDENTITY.file));
-    let endpoint = tonic::transport::Endpoint::from_shared(format!("http://{}", settings.listen))?;
-    let channel = Box::pin(connect_as(&endpoint, Identity::read(files, Vec::new())?)).await?;
-    let call = portcullis_client::call::call(&channel, &v1::GetInstallationRequest {}, CALL_TIMEOUT);
-    let response = Box::pin(call).await;
-    if let Some(WriteFailure::Refused { reason, .. }) = response.as_ref().err().map(WriteFailure::from_status)
-        && reason == RefusalReason::NodeRemoved.as_str()
-    {
-        let mut state = State::load(installation);
-        state.excluded = Some(node_id(installation).0);
-        state.save(installation)?;
+    let (identity, endpoints) = (Identity::read(files, Vec::new())?, settings.endpoints());
+    let mut responses = FuturesUnordered::from_iter(endpoints.iter().map(|address| fetch_from(address, &identity)));
+    while let Some(response) = responses.next().await {
+        let error = match response {
+            Ok(remote) => return Ok(remote),
+            Err(error) => error,
+        };
+        if let Some(WriteFailure::Refused { reason, .. }) = error.downcast_ref().map(WriteFailure::from_status)
+            && reason == RefusalReason::NodeRemoved.as_str()
+        {
+            let mut state = State::load(installation);
+            state.excluded = Some(node_id(installation).0);
+            state.save(installation)?;
+            return Err(error);
+        }
     }
-    Ok(response?)
+    bail!("no member answers this machine's node")
+}
+
+async fn fetch_from(address: &str, identity: &Identity) -> anyhow::Result<v1::GetInstallationResponse> {
+    let endpoint = tonic::transport::Endpoint::from_shared(format!("http://{address}"))?;
+    let channel = timeout(CALL_TIMEOUT, Box::pin(connect_as(&endpoint, identity.clone()))).await??;
+    let call = portcullis_client::call::call(&channel, &v1::GetInstallationRequest {}, CALL_TIMEOUT);
+    Ok(Box::pin(call).await?)
 }
 
 pub(super) fn request_context(principal: &str) -> Option<v1::RequestContext> {
