@@ -59,7 +59,7 @@ async fn back_up_encrypted(office: &mut Office) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "slow: secrets"]
+#[ignore = "slow: accounts"]
 async fn no_secret_or_personal_field_is_in_a_backup_bundle_log_or_metric() {
     let mut office = Box::pin(Office::start()).await;
     back_up(&office, "plain").await;

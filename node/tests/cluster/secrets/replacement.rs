@@ -123,7 +123,7 @@ async fn assert_owner_can_void_the_stolen_totp_key(office: &Office) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "slow: secrets"]
+#[ignore = "slow: accounts"]
 async fn stolen_secrets_become_useless_and_earlier_draws_and_scans_stay_valid() {
     let mut office = Box::pin(Office::start()).await;
     let (draw, scan) = (office.draw_of(DECLARED).await, office.submit(&office.scan).await);

@@ -83,7 +83,7 @@ pub(super) fn find(markers: &[Marker], files: &[Vec<u8>]) -> BTreeSet<&'static s
 }
 
 #[test]
-#[ignore = "slow: secrets"]
+#[ignore = "slow: accounts"]
 fn a_marker_is_found_in_each_encoding_and_alignment() {
     let markers = [
         ("marker", b"a secret/key?~".to_vec()),
