@@ -1,7 +1,5 @@
 //! Call-ups: summons the next assigned container to the lane, and cancels the call-up if it cannot be served.
 
-use std::time::Duration;
-
 use portcullis_domain::command::{AbortCause, ActorBody};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::{DeviceId, EntryNo, InspectionNo, Timestamp};
@@ -15,10 +13,6 @@ use tracing::{debug, info};
 
 use super::{LaneActor, LaneCommandTag};
 
-/// A lane is busy if its next call-up follows the previous one's end within this port time.
-const REFILL_MS: u64 = 15_000;
-/// The same limit in real time, which matters under an accelerated clock.
-const REFILL_DELAY: Duration = Duration::from_millis(300);
 /// A call-up lasts at most this multiple of its timeout, behind an occupied lane or with extensions.
 const LONGEST_TIMEOUT_FACTOR: u64 = 6;
 const UNANSWERED_BEFORE_EXTENSION: u8 = 3;
@@ -50,18 +44,14 @@ impl LaneActor {
             case.is_none_or(|case| call_up.inspection != case.no || call_up.ready_at != case.ready_at)
         };
         if let Some(ended) = self.call_up.take_if(has_ended) {
-            self.slot_freed_at = Some((self.context.now(), Instant::now()));
-            self.was_call_up_answered = lane.current == Some(ended.inspection);
-            if self.was_call_up_answered
-                && self.context.now().millis_since(ended.created_at) < self.context.config.call_up_ms
-            {
+            let was_answered = lane.current == Some(ended.inspection);
+            if was_answered && self.context.now().millis_since(ended.created_at) < self.context.config.call_up_ms {
                 self.call_up_extension_ms /= 2;
             }
-            self.count_unanswered(ended.created_at);
+            self.count_unanswered(ended.created_at, was_answered);
         }
         let Some(case) = case else { return };
         if self.call_up.is_none() {
-            self.measure_cycle();
             self.call_up = Some(CallUpState {
                 inspection: case.no,
                 ready_at: case.ready_at,
@@ -118,8 +108,8 @@ impl LaneActor {
     }
 
     /// Extends call-ups after several in a row have expired: a terminal may turn late trucks back, so that none arrives.
-    fn count_unanswered(&mut self, called_at: Timestamp) {
-        if self.was_call_up_answered {
+    fn count_unanswered(&mut self, called_at: Timestamp, was_answered: bool) {
+        if was_answered {
             self.unanswered_call_ups = 0;
         } else if self.context.now().millis_since(called_at) >= self.context.config.call_up_ms {
             self.unanswered_call_ups = (self.unanswered_call_ups + 1) % UNANSWERED_BEFORE_EXTENSION;
@@ -134,19 +124,6 @@ impl LaneActor {
         let timeout_ms = self.context.config.call_up_ms;
         self.call_up_extension_ms =
             (self.call_up_extension_ms + timeout_ms).min(timeout_ms * (LONGEST_TIMEOUT_FACTOR - 1));
-    }
-
-    /// Records a new call-up. One that replaces an absent truck's ends no cycle, so the lost time lowers the rate.
-    fn measure_cycle(&mut self) {
-        let now = self.context.now();
-        let is_busy = self.slot_freed_at.is_some_and(|(freed_at, freed_instant)| {
-            now.millis_since(freed_at) <= REFILL_MS || freed_instant.elapsed() <= REFILL_DELAY
-        });
-        if !is_busy {
-            self.cycles.record_idle();
-        } else if self.was_call_up_answered {
-            self.cycles.record_busy_call_up(now);
-        }
     }
 
     pub(super) fn call_up_message(&self, call_up: &CallUpState, equipment: &EquipmentId) -> ToDevice {

@@ -19,7 +19,8 @@ impl LaneActor {
         let mut live_modalities: Vec<Modality> = self.sensors().map(|(.., modality)| modality).collect();
         live_modalities.sort_unstable();
         live_modalities.dedup();
-        let pass_s = self.cycles.mean_s().unwrap_or(lane.spec.usual_pass_s).max(1);
+        let measured_s = self.context.ledger().lane_cycle_s(self.id);
+        let pass_s = measured_s.unwrap_or(lane.spec.usual_pass_s).max(1);
         let pass_ms = u64::from(pass_s) * 1000;
         let mut free_at = match (&self.pass, lane.current) {
             (Some(pass), _) => pass.started_at.plus_millis(pass_ms),

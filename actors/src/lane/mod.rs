@@ -30,7 +30,6 @@ use portcullis_domain::id::{DeviceId, InspectionNo, LaneId, PassNo, Timestamp};
 use portcullis_domain::ledger::DeviceMark;
 use portcullis_domain::message::{DeviceReason, LaneLoad, Steer, ToDevice};
 use portcullis_domain::outcome::Refusal;
-use portcullis_domain::schedule::CycleMeter;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 use tracing::{error, info};
@@ -132,11 +131,6 @@ pub(crate) struct LaneActor {
     barrier_order: Option<BarrierOrder>,
     /// The earliest time to retry a refused abort.
     next_abort_at: Instant,
-    cycles: CycleMeter,
-    /// When the previous call-up ended, in port time and in real time.
-    slot_freed_at: Option<(Timestamp, Instant)>,
-    /// Whether the previous call-up ended with the start of its pass.
-    was_call_up_answered: bool,
     /// The call-ups that have expired since the last answered one or the last extension.
     unanswered_call_ups: u8,
     /// Added to the timeout of call-ups after trucks came too late, so that a port with long drives keeps moving.
@@ -170,9 +164,6 @@ impl ActorBehaviour for LaneActor {
             last_seen_on_lane: None,
             barrier_order: None,
             next_abort_at: Instant::now(),
-            cycles: CycleMeter::default(),
-            slot_freed_at: None,
-            was_call_up_answered: false,
             unanswered_call_ups: 0,
             call_up_extension_ms: 0,
             idle_since: Timestamp::ZERO,

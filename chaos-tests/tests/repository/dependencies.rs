@@ -144,6 +144,7 @@ fn core_crates_do_not_depend_on_protobuf() {
         "actors",
         "actors/analysis/detectors",
         "actors/analysis/learning",
+        "actors/analysis/planning",
         "actors/simulation/simulator",
         "cluster-config",
     ] {

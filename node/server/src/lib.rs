@@ -77,6 +77,7 @@ pub mod neighbours;
 mod overdue;
 pub mod peer;
 mod personal;
+mod planning;
 #[allow(clippy::disallowed_methods, reason = "wraps the operating system")]
 pub mod platform;
 pub mod process;

@@ -17,7 +17,6 @@
 //! - [`screening`]: screens one container without a cluster
 //! - [`risk`]: trains fraud risk models for declared goods items from past outcomes
 //! - [`scan_file`]: converts TIFF, PNG, JPEG and PGM X-ray images to strips for the interpreter
-//! - [`schedule`]: compares lane waiting times under the planner and under simpler strategies
 //! - [`selection`]: backtests a scan budget on past declarations
 //! - [`site_images`]: trains an image model from one site's scans
 //! - [`world`]: simulated ports with known statistics (scenarios), for training and evaluation
@@ -39,7 +38,6 @@ pub mod projection;
 pub mod radiation;
 pub mod recorded;
 pub mod risk;
-pub mod schedule;
 pub mod screening;
 pub mod selection;
 pub mod site_images;

@@ -14,7 +14,7 @@
 //! |---|---|---|
 //! | `base` | Identifiers, the canonical encoding, hashing, cluster versions, refusals and findings | [`backoff`], [`codec`], [`mod@detail`], [`finding`], [`id`], [`merkle`], [`text`], [`text_file`], [`version`] |
 //! | `freight` | Containers and their documents | [`document`], [`equipment`], [`exchange`], [`goods_text`], [`manifest`], [`packed`], [`routing`] |
-//! | `sensing` | Lanes and their devices, raw readings, and the evidence derived from them | [`barrier`], [`evidence`], [`gas`], [`lane`], [`model`], [`reading`], [`scan`] |
+//! | `sensing` | Lanes and their devices, raw readings, and the evidence derived from them | [`barrier`], [`calendar`], [`evidence`], [`gas`], [`lane`], [`model`], [`reading`], [`scan`] |
 //! | `screening` | Policies, selection, fusion, drift, scheduling, inspections, rulings and retention | [`air`], [`alignment`], [`approval`], [`drift`], [`examination`], [`fusion`], [`gate`], [`image_review`], [`inspection`], [`instruction`], [`policy`], [`privacy`], [`report`], [`retention`], [`rollout`], [`ruling`], [`scans`], [`schedule`], [`search`], [`rescan`], [`selection`], [`sharing`], [`targeting`], [`visit`] |
 //! | `cluster` | Nodes, actor placement, messages, readiness, alarms and drills | [`alarm`], [`drill`], [`job`], [`mail`], [`message`], [`placement`], [`readiness`], [`recovery`], [`roster`], [`store_fault`] |
 //! | `auth` | Identities, roles, accounts, sessions and webhook subscriptions | [`access`], [`account`], [`session`], [`user`], [`webhook`] |
@@ -54,4 +54,4 @@ pub use screening::{
     instruction, policy, privacy, radiation_alarm, report, rescan, retention, rollout, ruling, scan_waiver, scans,
     schedule, search, selection, sharing, targeting, visit,
 };
-pub use sensing::{barrier, device_duty, evidence, gas, lane, model, reading, scan};
+pub use sensing::{barrier, calendar, device_duty, evidence, gas, lane, model, reading, scan};

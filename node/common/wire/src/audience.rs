@@ -217,6 +217,10 @@ impl Audience {
             | E::Enqueued { .. }
             | E::Assigned { .. }
             | E::LaneAdvised { .. }
+            | E::CallUpWindowSet { .. }
+            | E::LaneCalendarChanged { .. }
+            | E::UtcOffsetsSet { .. }
+            | E::ServiceStandardSet { .. }
             | E::PassStarted { .. }
             | E::EvidenceRecorded { .. }
             | E::Aborted { .. }

@@ -69,6 +69,10 @@ pub fn encode_lane(lane: &Lane, placement: Option<&Placement>, queued: u32, char
         absent: Vec::new(),
         scanners: Vec::new(),
         duties: Vec::new(),
+        calendar: None,
+        cycle_s: None,
+        obstacle: String::new(),
+        obstacle_facts: None,
     }
 }
 

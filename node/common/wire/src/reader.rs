@@ -198,7 +198,9 @@ impl Reader {
             {
                 !self.status_only
             }
-            AlarmKey::Refused(terminal) | AlarmKey::Undelivered(terminal) => self.covers_terminal(terminal),
+            AlarmKey::Refused(terminal) | AlarmKey::Undelivered(terminal) | AlarmKey::Outlook(terminal) => {
+                self.covers_terminal(terminal)
+            }
             _ => true,
         }
     }
@@ -221,6 +223,8 @@ impl Reader {
                 | A::Algorithm(_)
                 | A::Witness(_)
                 | A::Scanner(_)
+                | A::Outlook(_)
+                | A::Unable(_)
         );
         !self.status_only && (self.terminals.is_none() || about_one_container || about_infrastructure)
     }

@@ -8,8 +8,8 @@ use portcullis_domain::access::Role::{
 use portcullis_domain::access::{Name, NameKind};
 use portcullis_domain::approval::RequestKey;
 use portcullis_domain::command::{
-    ExternalBody, ImageReviewCommand, RecoveryCommand, RolloutCommand, ScanCommand, TargetingCommand, VisitCommand,
-    WebhookCommand,
+    ExternalBody, ImageReviewCommand, PlanningCommand, RecoveryCommand, RolloutCommand, ScanCommand, TargetingCommand,
+    VisitCommand, WebhookCommand,
 };
 use portcullis_domain::device_duty::DutyChange;
 use portcullis_domain::id::NodeId;
@@ -298,6 +298,10 @@ pub const METHODS: &[(&str, Callers)] = &[
     ),
     ("PilotService/PreviewReferenceResults", Callers::Roles(OFFICER_ROLES)),
     ("PilotService/RecordReferenceResults", Callers::Roles(OFFICER_ROLES)),
+    ("PlanningService/ChangeLaneCalendar", Callers::Roles(OPERATOR_ROLES)),
+    // Not for terminal systems, which get each container's window with its instruction.
+    ("PlanningService/GetOutlook", Callers::Roles(POLICY_READERS)),
+    ("PlanningService/SetServiceStandard", Callers::Roles(OPERATOR_ROLES)),
     (
         "PolicyService/ActivatePolicy",
         Callers::Roles(&[Analyst, Administrator]),
@@ -450,12 +454,14 @@ pub const METHODS: &[(&str, Callers)] = &[
     ("TargetingService/TestRule", Callers::Roles(CUSTOMS_ROLES)),
     ("TargetingService/WaiveSelection", Callers::Roles(OFFICER_ROLES)),
     ("TargetingService/WithdrawCause", Callers::Roles(OFFICER_ROLES)),
+    ("TerminalService/AmendContainer", Callers::Roles(GATE_ROLES)),
     ("TerminalService/AnnounceContainer", Callers::Roles(GATE_ROLES)),
     ("TerminalService/GetInstruction", Callers::Roles(INSTRUCTION_READERS)),
     ("TerminalService/ReportArrival", Callers::Roles(GATE_ROLES)),
     ("TerminalService/ReportExit", Callers::Roles(EXIT_REPORTERS)),
     ("TerminalService/SendDocument", Callers::Roles(GATE_AND_CLERK_ROLES)),
     ("TerminalService/WatchInstructions", Callers::Roles(READERS)),
+    ("TerminalService/WithdrawContainer", Callers::Roles(GATE_ROLES)),
     (
         "UploadService/OrderScans",
         Callers::Roles(&[Officer, SeniorOfficer, Analyst, Role::Clerk]),
@@ -701,6 +707,8 @@ pub(crate) fn callers_for_command(body: &ExternalBody) -> Callers {
             ImageReviewCommand::Read { .. } => "ReadingRoomService/SubmitImageVerdict",
             ImageReviewCommand::Arbitrate { .. } => "ReadingRoomService/ArbitrateImage",
         },
+        ExternalBody::Planning(PlanningCommand::ChangeCalendar { .. }) => "PlanningService/ChangeLaneCalendar",
+        ExternalBody::Planning(PlanningCommand::SetServiceStandard { .. }) => "PlanningService/SetServiceStandard",
         ExternalBody::DefineLane(_) => "LaneService/DefineLane",
         ExternalBody::RemoveLane { .. } => "LaneService/RemoveLane",
         ExternalBody::AddModel(_) => "PolicyService/AddModel",

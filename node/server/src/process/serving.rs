@@ -31,6 +31,7 @@ use portcullis_proto::v1::log_service_server::LogServiceServer;
 use portcullis_proto::v1::login_service_server::LoginServiceServer;
 use portcullis_proto::v1::mail_service_server::MailServiceServer;
 use portcullis_proto::v1::pilot_service_server::PilotServiceServer;
+use portcullis_proto::v1::planning_service_server::PlanningServiceServer;
 use portcullis_proto::v1::policy_service_server::PolicyServiceServer;
 use portcullis_proto::v1::practice_service_server::PracticeServiceServer;
 use portcullis_proto::v1::privacy_service_server::PrivacyServiceServer;
@@ -162,6 +163,7 @@ pub(super) fn serve(
         .add_service(public_service!(WebhookServiceServer))
         .add_service(public_service!(InstallationServiceServer))
         .add_service(public_service!(MailServiceServer))
+        .add_service(public_service!(PlanningServiceServer))
         .add_service(public_service!(PracticeServiceServer))
         .add_service(public_service!(PrivacyServiceServer))
         .add_service(PersonalRecordsServer::new(ReplicaService(handlers.personal_data())))
@@ -258,7 +260,7 @@ const LOCAL_SERVICES: [&str; 7] = [
     VisitServiceServer::<GrpcServices>::NAME,
 ];
 /// Services that depend on a quorum. The empty name is the node's overall status.
-const QUORUM_SERVICES: [&str; 29] = [
+const QUORUM_SERVICES: [&str; 30] = [
     "",
     AccessServiceServer::<GrpcServices>::NAME,
     AlarmServiceServer::<GrpcServices>::NAME,
@@ -272,6 +274,7 @@ const QUORUM_SERVICES: [&str; 29] = [
     LaneServiceServer::<GrpcServices>::NAME,
     LoginServiceServer::<GrpcServices>::NAME,
     PolicyServiceServer::<GrpcServices>::NAME,
+    PlanningServiceServer::<GrpcServices>::NAME,
     PracticeServiceServer::<GrpcServices>::NAME,
     PrivacyServiceServer::<GrpcServices>::NAME,
     RecoveryServiceServer::<GrpcServices>::NAME,

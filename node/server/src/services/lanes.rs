@@ -6,17 +6,19 @@ use std::pin::Pin;
 use futures::Stream;
 use portcullis_actors::block_in_place;
 use portcullis_domain::event::{Actor, Event};
-use portcullis_domain::id::{InspectionNo, LaneId, NodeId, TerminalId, Timestamp};
+use portcullis_domain::id::{InspectionNo, LaneId, TerminalId, Timestamp};
 use portcullis_domain::inspection::Stage;
 use portcullis_domain::placement::ActorKey;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::lane_service_server::LaneService;
+use portcullis_wire::detail::encode_detail;
 use portcullis_wire::device_duty::{decode_change_device_duty, encode_lane_duties};
 use tonic::{Request, Response, Status, Streaming};
 
 use super::{GrpcServices, LedgerRead, RpcContext};
 use crate::access::Caller;
 use crate::access::methods::DEVICE_DUTY_READERS;
+use crate::planning::AbsentDevices;
 
 #[portcullis_macros::grpc_service]
 impl LaneService for GrpcServices {
@@ -136,32 +138,32 @@ impl LaneService for GrpcServices {
                 encoded
             })
             .collect();
-        let local_heartbeat = self.core.heartbeats.local_heartbeat();
+        let absent = AbsentDevices::reported(ledger, &self.core.heartbeats);
+        let mut obstacles =
+            block_in_place(|| ledger.lane_obstacles(now, &|lane, device| absent.contains(lane, device)));
         for lane in &mut lanes {
-            let host_node = lane.node.map(NodeId);
-            let reported_absent = match host_node {
-                Some(node) if node == local_heartbeat.node => Some(local_heartbeat.absent.clone()),
-                node => node
-                    .and_then(|node| self.core.heartbeats.latest(node))
-                    .map(|heartbeat| heartbeat.absent),
-            };
-            let devices = lane.definition.iter().flat_map(|definition| &definition.devices);
-            let reported_absent = reported_absent.unwrap_or_default();
-            let absent = devices.filter(|device| reported_absent.iter().any(|absent| absent.as_str() == device.id));
-            lane.absent = absent.map(|device| device.id.clone()).collect();
+            let number = lane.definition.as_ref().map_or(0, |definition| definition.lane);
+            let id = LaneId(number);
+            lane.absent = absent.of_lane(id).map(ToString::to_string).collect();
+            lane.calendar = portcullis_wire::calendar::encode_calendar(ledger, id, now);
+            lane.cycle_s = ledger.lane_cycle_s(id);
+            if let Some(obstacle) = obstacles.remove(&id) {
+                (lane.obstacle, lane.obstacle_facts) = (obstacle.to_string(), Some(encode_detail(&obstacle)));
+            }
             if let Some(last_change) = self.core.read_leaf(lane.entry).await? {
                 lane.changed_at_ms = last_change.at.0;
             }
-            let number = lane.definition.as_ref().map_or(0, |definition| definition.lane);
             // The log entry that last opened or closed the lane has the reason and its author.
-            let Some(switch_entry) = ledger.lane_switch_entry(LaneId(number)) else {
+            let Some(switch_entry) = ledger.lane_switch_entry(id) else {
                 continue;
             };
             let Some(leaf) = self.core.read_leaf(switch_entry.0).await? else {
                 continue;
             };
-            if let (Event::LaneSwitched { reason, .. }, Actor::External { principal, .. }) = (leaf.event, leaf.actor) {
+            if let Event::LaneSwitched { reason, .. } = leaf.event {
                 lane.reason = reason;
+            }
+            if let Actor::External { principal, .. } = leaf.actor {
                 lane.reason_by = principal.to_string();
             }
         }

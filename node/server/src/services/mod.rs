@@ -33,6 +33,7 @@ mod membership;
 mod metrics;
 mod officer_statistics;
 mod pilot;
+mod planning;
 mod policies;
 mod policy_dry_run;
 mod practice;
@@ -115,6 +116,7 @@ pub struct GrpcServices {
     members: Component<membership::MembershipManager>,
     metrics: Component<metrics::MetricSources>,
     node: Component<cluster::LocalNode>,
+    outlooks: Component<crate::planning::Outlooks>,
     queries: Component<search::IndexQueries>,
     readings: Component<readings::Readings>,
     scans: Component<scans::Scans>,
@@ -206,6 +208,13 @@ impl GrpcServices {
         personal.screen_collectors_with(Box::new(move |ledger, names| lists.screen_names(ledger, names)));
         let (time_zone, tasks) = (&deps.config.time_zone, deps.heartbeats.tasks());
         crate::mail::start(&deps.consensus, &personal, time_zone, deps.translate, tasks, &deps.stop);
+        let outlooks = crate::planning::start(
+            &deps.consensus,
+            &deps.heartbeats,
+            &deps.port_time,
+            time_zone,
+            &deps.stop,
+        );
         let feed = InstructionFeed::start(&deps.consensus, &deps.port_time, deps.heartbeats.tasks(), &deps.stop);
         let webhooks = crate::webhooks::Webhooks::start(
             deps.cluster,
@@ -311,6 +320,7 @@ impl GrpcServices {
             editions: Component::new(sharing::EditionCache::default()),
             instructions: Component::new(feed),
             lane_stats: Component::new(deps.last_hour),
+            outlooks: Component::new(outlooks),
             leases: Component::new(leases::Leases::default()),
             watch_lists: Component::new(watch_lists),
             members: Component::new(membership::MembershipManager {

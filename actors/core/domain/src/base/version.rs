@@ -176,6 +176,7 @@ rules! {
     V8 BackupsAreEncrypted "A node that has a backup key encrypts what it writes to a backup store.",
     V8 ReplacedClustersFreeze "A cluster that meets a cluster that was restored from it freezes its releases.",
     V8 RevocationsAreBackedUp "A revoked role, a removed account or node, or a changed installation queues a backup.",
+    V8 LanesArePlanned "Lanes follow their calendars and have measured cycles. Waiting containers have call-up windows.",
 }
 
 impl Version {

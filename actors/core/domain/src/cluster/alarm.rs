@@ -124,6 +124,10 @@ pub enum AlarmKey {
     Certificate(NodeId),
     /// This node meets a node of another cluster, so two clusters may be serving the port.
     Split(NodeId),
+    /// The lanes of this terminal will miss deadlines.
+    Outlook(TerminalId),
+    /// An open lane cannot take work while containers wait.
+    Unable(LaneId),
 }
 
 /// The kinds of image review alarm.
@@ -243,7 +247,7 @@ canonical!(enum AlarmKey {
     13 => Rollout(kind), 14 => Observing(lane), 15 => Algorithm(node),
     16 => Radiation(equipment),
     20 => Witness(name), 32 => Revocation(node), 76 => Certificate(node), 77 => Split(node),
-    18 => Webhook(name), 75 => Mail,
+    18 => Webhook(name), 75 => Mail, 90 => Outlook(terminal), 91 => Unable(lane),
     65 => Backup(kind),
     39 => Recovery(kind),
     12 => List(name),
@@ -299,6 +303,7 @@ impl AlarmKey {
                     | Self::Witness(_)
                     | Self::Partner(_)
                     | Self::Fairness
+                    | Self::Unable(_)
                     | Self::Store { .. }
             )
     }
@@ -315,6 +320,7 @@ impl AlarmKey {
             Self::Mail | Self::Certificate(_) | Self::Split(_) => Version::V7,
             Self::Witness(_) => Version::V3,
             Self::Backup(BackupAlarm::Key(_) | BackupAlarm::Device(_)) => Version::V8,
+            Self::Outlook(_) | Self::Unable(_) => Version::V8,
             Self::Backup(_) => Version::V6,
             Self::Fairness => Version::V3,
             Self::Late(_) | Self::Manifest(_) | Self::Storage(_) => Version::V4,
@@ -335,7 +341,7 @@ impl fmt::Display for AlarmKey {
             Self::Late(equipment) | Self::Manifest(equipment) | Self::Storage(equipment) => write!(f, "{equipment}"),
             Self::Transit(equipment) | Self::Collector(equipment) | Self::Scan(equipment) => write!(f, "{equipment}"),
             Self::Scanner(scanner) | Self::Record(scanner) => write!(f, "{scanner}"),
-            Self::Refused(terminal) | Self::Undelivered(terminal) => write!(f, "{terminal}"),
+            Self::Refused(terminal) | Self::Undelivered(terminal) | Self::Outlook(terminal) => write!(f, "{terminal}"),
             Self::Store { node, store } => write!(f, "{}:{}", node.0, store.directory()),
             Self::Recovery(RecoveryAlarm::Frozen) => f.write_str("frozen"),
             Self::Recovery(RecoveryAlarm::LateReport) => f.write_str("late-report"),
@@ -363,7 +369,7 @@ impl fmt::Display for AlarmKey {
             Self::List(name) | Self::Partner(name) => write!(f, "{name}"),
             Self::Webhook(name) => write!(f, "{name}"),
             Self::Mail => f.write_str("failed"),
-            Self::Lane(lane) | Self::Observing(lane) => write!(f, "{}", lane.0),
+            Self::Lane(lane) | Self::Observing(lane) | Self::Unable(lane) => write!(f, "{}", lane.0),
             Self::Rollout(RolloutAlarm::Canary) => f.write_str("canary"),
             Self::Rollout(RolloutAlarm::Checkpoints) => f.write_str("checkpoints"),
         }
@@ -377,7 +383,7 @@ impl FromStr for AlarmKey {
         let invalid = || {
             let reason = "expected exit:<container>, alone:<container>, drift:<chart>, node:<id>, clock:<id>, disk:<id>, archive:<id>, \
                        lane:<id>, lost:<count>, security:<kind>, list:<name>, algorithm:<id>, observe:<lane>, rollout:canary, \
-                       backup:<kind>, mail:failed, certificate:<id>, split:<id>, \
+                       backup:<kind>, mail:failed, certificate:<id>, split:<id>, outlook:<terminal>, unable:<lane>, \
                        rollout:checkpoints, witness:<name>, partner:<name>, webhook:<name>, revocation:<id>, radiation:<container>, \
                        late:<container>, manifest:<container>, storage:<container>, transit:<container>, collector:<container>, \
                        scan:<container>, scanner:<name>, record:<scanner>, refused:<terminal>, undelivered:<terminal>, \
@@ -435,6 +441,8 @@ impl FromStr for AlarmKey {
             Some(("revocation", node)) => node.parse().map(Self::Revocation),
             Some(("certificate", node)) => node.parse().map(Self::Certificate),
             Some(("split", node)) => node.parse().map(Self::Split),
+            Some(("outlook", terminal)) => terminal.parse().map(Self::Outlook),
+            Some(("unable", lane)) => lane.parse().map(Self::Unable),
             Some(("observe", lane)) => lane.parse().map(Self::Observing),
             Some(("rollout", "canary")) => Ok(Self::Rollout(RolloutAlarm::Canary)),
             Some(("rollout", "checkpoints")) => Ok(Self::Rollout(RolloutAlarm::Checkpoints)),

@@ -8,7 +8,8 @@ use crate::base::id::TerminalId;
 use crate::freight::document::DocumentKind;
 use crate::freight::manifest::Announcement;
 use crate::log::command::{
-    DocumentCommand, ExternalBody, ImageReviewCommand, RecoveryCommand, ScanCommand, TargetingCommand, VisitCommand,
+    DocumentCommand, ExternalBody, ImageReviewCommand, PlanningCommand, RecoveryCommand, ScanCommand, TargetingCommand,
+    VisitCommand,
 };
 use crate::log::event::Event;
 use crate::log::outcome::{Answer, Refusal, RefusalReason};
@@ -151,7 +152,9 @@ impl Ledger {
             ExternalBody::OpenLane { lane }
             | ExternalBody::CloseLane { lane }
             | ExternalBody::SwitchLane { lane, .. }
+            | ExternalBody::Planning(PlanningCommand::ChangeCalendar { lane, .. })
             | ExternalBody::RemoveLane { lane } => [lane_terminal(*lane), None],
+            ExternalBody::Planning(PlanningCommand::SetServiceStandard { terminal, .. }) => [Some(terminal), None],
             ExternalBody::Targeting(
                 TargetingCommand::Refer { inspection, .. }
                 | TargetingCommand::RecordExamination { inspection, .. }

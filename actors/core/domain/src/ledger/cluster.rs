@@ -76,6 +76,7 @@ impl Ledger {
             ClusterCommand::RaiseAlarm { alarm, detail, facts } => {
                 self.raise_alarm(alarm, Detail::from_fields(detail, facts.as_ref()))
             }
+            ClusterCommand::Planning(step) => self.decide_planning_step(step),
             ClusterCommand::ClearAlarm { alarm } => self.clear_alarm(alarm),
             ClusterCommand::Select {
                 inspection,

@@ -47,11 +47,15 @@ impl Ledger {
             self.track_waits(&event);
         }
         self.track_scan_waivers(&actor, &event);
+        self.track_urgency(&actor, &event);
         if self.is_rule_active(Rule::WaiversCoverOneDevice) {
             self.track_waiver_interruptions(&event);
         }
         if self.is_rule_active(Rule::RevocationsAreBackedUp) {
             self.back_up_revocation(position, &actor, &event);
+        }
+        if self.is_rule_active(Rule::LanesArePlanned) {
+            self.track_planning(&actor, &event);
         }
         let may_add_recovery_checks = matches!(
             event,
@@ -75,6 +79,7 @@ impl Ledger {
             }
             events_in!(Scanner) => self.evolve_scanner(position, &actor, event),
             Event::LaneAdvised { inspection, .. }
+            | Event::CallUpWindowSet { inspection, .. }
             | Event::ReferenceResultRecorded { inspection, .. }
             | Event::ObservationEnded { inspection, .. }
             | Event::ChecksChanged { inspection, .. }

@@ -70,21 +70,22 @@ impl Ledger {
                 replaces,
                 reason,
             } => self.set_retention(rules, replaces, reason),
-            ExternalBody::OpenLane { lane } => match self.require_lane(lane)?.open {
+            ExternalBody::OpenLane { lane } => match self.is_switched(lane, true)? {
                 true => Decision::no_change(Answer::Done),
                 false => Decision::event(Event::LaneOpened { lane }),
             },
-            ExternalBody::CloseLane { lane } => match self.require_lane(lane)?.open {
-                false => Decision::no_change(Answer::Done),
-                true => Decision::event(Event::LaneClosed { lane }),
+            ExternalBody::CloseLane { lane } => match self.is_switched(lane, false)? {
+                true => Decision::no_change(Answer::Done),
+                false => Decision::event(Event::LaneClosed { lane }),
             },
             ExternalBody::SwitchLane { lane, open, reason } => {
                 check_reason(&reason)?;
-                match self.require_lane(lane)?.open == open {
+                match self.is_switched(lane, open)? {
                     true => Decision::no_change(Answer::Done),
                     false => Decision::event(Event::LaneSwitched { lane, open, reason }),
                 }
             }
+            ExternalBody::Planning(command) => self.decide_planning(command),
             ExternalBody::DefineLane(spec) => self.define_lane(spec),
             ExternalBody::RemoveLane { lane } => match self.require_lane(lane)? {
                 known if known.is_busy() => Err(lane_busy_refusal(lane, "remove")),

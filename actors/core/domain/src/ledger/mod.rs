@@ -44,6 +44,7 @@ mod legacy;
 mod log_keys;
 mod mail;
 mod manifests;
+mod planning;
 mod policies;
 mod recovery;
 mod rejections;
@@ -72,6 +73,7 @@ mod validation;
 mod visits;
 mod way_out;
 mod webhooks;
+mod workload;
 
 use self::idempotency::Fingerprint;
 use crate::base::codec::{canonical, from_bytes};
@@ -99,6 +101,7 @@ pub use state::Ledger;
 pub use targeting::{HOLDS_MAX, OrderEffect, SELECTION_CARRY_OVER_MS};
 pub use upgrade::UpgradeBlocker;
 pub use visits::{AgencyHoldRecord, LiftRequest};
+pub use workload::{CycleBasis, IsAbsent, LaneIntake, OUTLOOK_MS, Workload, WorkloadContainer, WorkloadLane};
 
 /// Minimum time for which responses to external requests are cached, in milliseconds of log time. The period starts
 /// when the request is answered. For an announcement, it starts when the container departs.

@@ -14,12 +14,16 @@ use crate::log::outcome::Answer;
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::Policy;
 use crate::screening::schedule::{CandidateLane, PlannerConfig, WaitingContainer, plan};
+use crate::sensing::calendar::LanePeriod;
 use crate::sensing::evidence::Modality;
 use crate::sensing::lane::Lane;
 
 /// A lane that uses advice takes more containers until its queue would take this long to scan. Advice also stops
 /// counting towards the queue after this long, so that trucks that never arrive do not use up capacity.
-const QUEUE_HORIZON_MS: u64 = 15 * 60_000;
+pub(super) const QUEUE_HORIZON_MS: u64 = 15 * 60_000;
+
+/// The planner knows the closures of this many milliseconds ahead, which covers a long weekend.
+const CALENDAR_HORIZON_MS: u64 = 5 * 86_400_000;
 
 /// The kinds of waiting containers, in the order in which they are planned.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -87,7 +91,13 @@ impl Ledger {
             available_sensors.extend(self.working_scanner_sensors(lane.lane, now));
             available_sensors.sort_unstable();
             available_sensors.dedup();
+            let closures = self.lane_closures(lane.lane, now..now.plus_millis(CALENDAR_HORIZON_MS));
+            lane.closures = closures.iter().map(LanePeriod::range).collect();
         }
+        let config = PlannerConfig {
+            service_standard_ms: self.service_standard_ms(terminal),
+            ..PlannerConfig::default()
+        };
 
         let (mut commands, mut unplanned) = (Vec::new(), Vec::new());
         let has_free_slot = lanes.iter().any(|lane| lane.slot_free);
@@ -143,21 +153,9 @@ impl Ledger {
             let waiting = unplanned
                 .iter()
                 .filter(|case| kind_of(case) == kind)
-                .map(|case| WaitingContainer {
-                    inspection: case.no,
-                    version: case.version,
-                    priority: case.priority,
-                    ready_at: case.waiting_since(),
-                    due_at: case.due_at,
-                    needs: self.sensors_for_next_lane(case, policy),
-                });
+                .map(|case| self.waiting_container(case, policy));
             let eligible_lanes = Vec::from_iter(lanes.iter().filter(accepts_kind).cloned());
-            for assignment in plan(
-                now,
-                &Vec::from_iter(waiting),
-                &eligible_lanes,
-                &PlannerConfig::default(),
-            ) {
+            for assignment in plan(now, &Vec::from_iter(waiting), &eligible_lanes, &config) {
                 lanes
                     .iter_mut()
                     .for_each(|lane| lane.slot_free &= lane.lane != assignment.lane);
@@ -178,6 +176,17 @@ impl Ledger {
         commands
     }
 
+    pub(super) fn waiting_container(&self, case: &Inspection, policy: &Policy) -> WaitingContainer {
+        WaitingContainer {
+            inspection: case.no,
+            version: case.version,
+            priority: case.priority,
+            ready_at: case.waiting_since(),
+            due_at: case.due_at,
+            needs: self.sensors_for_next_lane(case, policy),
+        }
+    }
+
     /// Returns the sensors that a container's next lane must have.
     pub(super) fn sensors_for_next_lane(&self, case: &Inspection, policy: &Policy) -> Vec<Modality> {
         match case.awaits_rescan() {
@@ -195,7 +204,9 @@ impl Ledger {
     }
 
     fn advisory_candidate(&self, lane: &Lane, cases: &[&Inspection], now: Timestamp) -> CandidateLane {
-        let (id, pass_ms) = (lane.spec.id, u64::from(lane.spec.usual_pass_s) * 1000);
+        let id = lane.spec.id;
+        let pass_s = self.lane_cycle_s(id).unwrap_or(lane.spec.usual_pass_s);
+        let pass_ms = u64::from(pass_s) * 1000;
         let advice = cases.iter().filter_map(|case| case.visit.lane_work.advised_lane);
         let queued = advice
             .filter(|(advised, at)| *advised == id && now.millis_since(*at) < QUEUE_HORIZON_MS)
@@ -211,13 +222,14 @@ impl Ledger {
             } else {
                 queued * pass_ms
             }),
-            pass_s: lane.spec.usual_pass_s,
-            slot_free: queued * pass_ms < QUEUE_HORIZON_MS,
+            pass_s,
+            // Slow trucks lengthen the measured cycle, and advising fewer of them would lengthen it further.
+            slot_free: queued * u64::from(pass_s.min(lane.spec.usual_pass_s)) * 1000 < QUEUE_HORIZON_MS,
             closures: Vec::new(),
         }
     }
 
-    fn working_scanner_sensors(&self, lane: LaneId, now: Timestamp) -> impl Iterator<Item = Modality> {
+    pub(super) fn working_scanner_sensors(&self, lane: LaneId, now: Timestamp) -> impl Iterator<Item = Modality> {
         self.scanners_of(lane)
             .filter(move |scanner| matches!(self.scanner_state(scanner, now), ScannerState::Ok | ScannerState::Quiet))
             .flat_map(super::Scanner::sensors)

@@ -272,6 +272,9 @@ impl Ledger {
         if self.is_rule_active(Rule::DevicesAreDue) {
             self.device_duties.put(out.part("other"));
         }
+        if self.is_rule_active(Rule::LanesArePlanned) {
+            self.planning.put(out.part("other"));
+        }
     }
 }
 
@@ -368,6 +371,7 @@ impl Canonical for Ledger {
             scan_orders: Default::default(),
             undeclared_exits: Default::default(),
             device_duties: OrdMap::new(),
+            planning: Default::default(),
         };
         if version.is_some() != (ledger.version > Version::V1.number()) {
             let detail = format!("a snapshot of version {} does not have this format", ledger.version);
@@ -534,6 +538,9 @@ impl Canonical for Ledger {
         }
         if ledger.is_rule_active(Rule::DevicesAreDue) {
             ledger.device_duties = Canonical::take(reader)?;
+        }
+        if ledger.is_rule_active(Rule::LanesArePlanned) {
+            ledger.planning = Canonical::take(reader)?;
         }
         ledger.agency_holds.rebuild_bill_index();
         ledger.restore_pinned_responses();

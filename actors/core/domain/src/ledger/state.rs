@@ -142,6 +142,7 @@ pub struct Ledger {
     pub(super) undeclared_exits: super::rollout::UndeclaredExits,
     /// A device without an entry is due. Empty before cluster version 8.
     pub(super) device_duties: OrdMap<DeviceId, crate::sensing::device_duty::DeviceDuty>,
+    pub(super) planning: super::planning::Planning,
 }
 
 impl Ledger {

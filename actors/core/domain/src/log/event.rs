@@ -51,11 +51,13 @@ use crate::screening::rollout::{Canary, Comparison, Evaluation, FairnessCheck, R
 use crate::screening::ruling::FirstRuling;
 use crate::screening::scan_waiver::{WaivedScan, WaiverChange};
 use crate::screening::scans::ScanResult;
+use crate::screening::schedule::CallUpWindow;
 use crate::screening::selection::draw::PublicKey;
 use crate::screening::selection::{Controls, Hold, Selection};
 use crate::screening::sharing;
 use crate::screening::targeting::{Action, ListVersion, RuleSpec};
 use crate::screening::visit::{Cause, Closure, Collector, NqrStatus, Stop, StopKey};
+use crate::sensing::calendar::{CalendarChange, UtcOffsets};
 use crate::sensing::device_duty::DutyChange;
 use crate::sensing::evidence::{Evidence, Modality};
 use crate::sensing::lane::LaneSpec;
@@ -224,6 +226,25 @@ events! {
             change: DutyChange,
             /// The stated reason.
             reason: String,
+        },
+        /// A lane's weekly hours were set, or a closure or an opening was planned or cancelled.
+        210 => LaneCalendarChanged as "lane_calendar_changed" about [lane] {
+            /// The lane.
+            lane: LaneId,
+            /// The change.
+            change: CalendarChange,
+        },
+        /// The leader recorded the offsets of the port's time zone, for the lanes' weekly hours.
+        211 => UtcOffsetsSet as "utc_offsets_set" about [] {
+            /// The offsets.
+            offsets: UtcOffsets,
+        },
+        /// A terminal's service standard was set.
+        212 => ServiceStandardSet as "service_standard_set" about [] {
+            /// The terminal.
+            terminal: TerminalId,
+            /// The longest wait for a lane that it accepts, in milliseconds.
+            standard_ms: u64,
         },
     }
 
@@ -706,6 +727,15 @@ events! {
             equipment: EquipmentId,
             /// The advised lane, or `None` to withdraw the advice.
             lane: Option<LaneId>,
+        },
+        /// The leader published, moved or withdrew a container's call-up window.
+        213 => CallUpWindowSet as "call_up_window_set" about [inspection, equipment] {
+            /// The inspection.
+            inspection: InspectionNo,
+            /// The container.
+            equipment: EquipmentId,
+            /// The window, or `None` to withdraw it.
+            window: Option<CallUpWindow>,
         },
         /// An officer, or the cluster after a change of the load, ordered a rescan for an already concluded inspection.
         203 => RescanOrdered as "rescan_ordered" about [inspection, equipment] {

@@ -115,22 +115,31 @@ pub fn alarm_changes(
     previous: &BTreeMap<AlarmKey, Detail>,
     current: &BTreeMap<AlarmKey, Detail>,
 ) -> Vec<ClusterCommand> {
+    debounced_changes(ledger, previous, current, is_health_alarm)
+}
+
+/// Like [`alarm_changes`], for the kinds of alarm that `is_checked` accepts.
+pub fn debounced_changes(
+    ledger: &Ledger,
+    previous: &BTreeMap<AlarmKey, Detail>,
+    current: &BTreeMap<AlarmKey, Detail>,
+    is_checked: fn(&AlarmKey) -> bool,
+) -> Vec<ClusterCommand> {
     let persistent = current.iter().filter(|(key, _)| previous.contains_key(key));
     let new = persistent.filter(|(key, detail)| ledger.is_new_alarm_cause(key, detail));
     let raised = new.map(|(alarm, detail)| ClusterCommand::raise_alarm(alarm.clone(), detail.clone()));
     let resolved = ledger.alarms().iter().filter(|(key, alarm)| {
-        let is_health_alarm = matches!(
-            key,
-            AlarmKey::Clock(_)
-                | AlarmKey::Disk(_)
-                | AlarmKey::Lane(_)
-                | AlarmKey::Lost(_)
-                | AlarmKey::Archive(_)
-                | AlarmKey::Store { .. }
-        );
         let is_uncleared = alarm.returned_at.is_none();
-        is_health_alarm && is_uncleared && !current.contains_key(key) && !previous.contains_key(key)
+        is_checked(key) && is_uncleared && !current.contains_key(key) && !previous.contains_key(key)
     });
     let cleared = resolved.map(|(alarm, _)| ClusterCommand::ClearAlarm { alarm: alarm.clone() });
     raised.chain(cleared).collect()
+}
+
+fn is_health_alarm(key: &AlarmKey) -> bool {
+    use AlarmKey as A;
+    matches!(
+        key,
+        A::Clock(_) | A::Disk(_) | A::Lane(_) | A::Lost(_) | A::Archive(_) | A::Store { .. }
+    )
 }

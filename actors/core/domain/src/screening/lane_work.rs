@@ -9,7 +9,8 @@ use crate::screening::fusion::{Reason, applicable_requirements};
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::{Policy, Tier};
 use crate::screening::scan_waiver::WaivedScan;
-use crate::screening::schedule::pause_after_absence_ms;
+use crate::screening::schedule::{CallUpWindow, pause_after_absence_ms};
+use crate::screening::targeting::AppliedUrgency;
 use crate::sensing::evidence::Modality;
 
 /// Marks the optional waiver. It precedes an `Option`, which starts with 0 or 1.
@@ -18,6 +19,8 @@ const SIGNED_OFF_TAG: u8 = 0x81;
 const STATED_ARRIVAL_TAG: u8 = 0x82;
 const LOAD_SINCE_TAG: u8 = 0x83;
 const ABSENCES_TAG: u8 = 0x84;
+const URGENCY_TAG: u8 = 0x8f;
+const WINDOW_TAG: u8 = 0x85;
 /// After more missed call-ups a container goes to the back of the queue, or those that never come would block it.
 const EXCUSED_ABSENCES: u32 = 3;
 
@@ -43,6 +46,10 @@ pub struct LaneWork {
     pub(crate) load_since: Option<Timestamp>,
     /// When the container began to wait, and how many call-ups it has missed since. From cluster version 8.
     pub(crate) absences: Option<(Timestamp, u32)>,
+    /// Present once a rule has given the container a priority or a deadline. From cluster version 8.
+    pub(crate) urgency: Option<AppliedUrgency>,
+    /// The published call-up window. From cluster version 8.
+    pub(crate) window: Option<CallUpWindow>,
 }
 
 impl Canonical for LaneWork {
@@ -52,6 +59,8 @@ impl Canonical for LaneWork {
         put_tagged(STATED_ARRIVAL_TAG, &self.stated_arrival, out);
         put_tagged(LOAD_SINCE_TAG, &self.load_since, out);
         put_tagged(ABSENCES_TAG, &self.absences, out);
+        put_tagged(WINDOW_TAG, &self.window, out);
+        put_tagged(URGENCY_TAG, &self.urgency, out);
         self.advised_lane.put(out);
         self.rescan_order.put(out);
         self.completion.put(out);
@@ -65,6 +74,8 @@ impl Canonical for LaneWork {
             stated_arrival: take_tagged(STATED_ARRIVAL_TAG, "stated arrival", from)?,
             load_since: take_tagged(LOAD_SINCE_TAG, "time of the load", from)?,
             absences: take_tagged(ABSENCES_TAG, "missed call-ups", from)?,
+            window: take_tagged(WINDOW_TAG, "call-up window", from)?,
+            urgency: take_tagged(URGENCY_TAG, "urgency", from)?,
             advised_lane: Canonical::take(from)?,
             rescan_order: Canonical::take(from)?,
             completion: Canonical::take(from)?,
@@ -101,11 +112,21 @@ impl Inspection {
         self.visit.lane_work.absences.map_or(0, |(_, count)| count)
     }
 
+    /// Returns whether the container may still be called up or advised to a lane for its first conclusion.
+    pub(crate) fn awaits_call_up(&self) -> bool {
+        self.is_waiting() && self.visit.lane_work.advised_lane.is_none()
+    }
+
+    /// Returns the published window of a container that awaits its call-up.
+    pub fn call_up_window(&self) -> Option<CallUpWindow> {
+        self.visit.lane_work.window.filter(|_| self.awaits_call_up())
+    }
+
     /// Counts a missed call-up, and returns the pause before the next one, in milliseconds.
-    pub(crate) fn record_absence(&mut self) -> u64 {
+    pub(crate) fn record_absence(&mut self, now: Timestamp) -> u64 {
         let count = self.missed_call_ups().saturating_add(1);
         self.visit.lane_work.absences = Some((self.waiting_since(), count));
-        pause_after_absence_ms(count)
+        pause_after_absence_ms(count, now, self.due_at)
     }
 
     /// Whether a decided container has to pass a lane again: by an officer's order, or because a required or due check

@@ -2,13 +2,14 @@
 //!
 //! The planner plays the whole queue forward: the lane that is free first takes the next container in calling order.
 //! That order is priority, then deadlines that cannot wait, then the oldest (`queue.rs`). [`plan`] commits only the
-//! next container of each lane, so a change of conditions needs no reassignment. [`forecast`] plays on to the end.
+//! next container of each lane, so a change of conditions needs no reassignment. [`plan_ahead`] returns the later ones too.
 //!
 //! `docs/adr/planner.md` gives the reasons.
 
 mod capacity;
 mod cycle;
 mod queue;
+mod window;
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -17,11 +18,9 @@ use std::ops::Range;
 use self::capacity::{LaneTurns, Pass};
 pub use self::cycle::CycleMeter;
 use self::queue::Queue;
+pub use self::window::CallUpWindow;
 use crate::base::id::{CommandNo, Epoch, InspectionNo, LaneId, Timestamp};
 use crate::sensing::evidence::Modality;
-
-/// The scheduler orders the queue afresh for every call-up. To bound its cost, a forecast does so about this often.
-const FORECAST_REORDERINGS: usize = 32;
 
 /// The default time for a truck to answer its call-up, before the lane calls another.
 pub const CALL_UP_TIMEOUT_MS: u64 = 5 * 60_000;
@@ -101,26 +100,17 @@ pub struct Assignment {
     pub lane_epoch: Epoch,
 }
 
-/// A container's expected turn.
+/// A pass in the planner's play of the queue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct ExpectedCallUp {
-    /// The container's inspection.
-    pub inspection: InspectionNo,
-    /// The lane.
-    pub lane: LaneId,
-    /// The time of the call-up, which is when the pass before it starts.
-    pub called_at: Timestamp,
-    /// The end of its pass.
-    pub scanned_at: Timestamp,
-}
-
-/// What happens to the queue if no container joins it and the lanes keep their rates.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Forecast {
-    /// The call-ups in calling order. Containers that no lane can scan have none.
-    pub call_ups: Vec<ExpectedCallUp>,
-    /// The containers that are scanned after their deadline or never, in ascending order.
-    pub lost_deadlines: Vec<InspectionNo>,
+pub struct PlannedPass {
+    /// The container and its lane.
+    pub assignment: Assignment,
+    /// The start of the pass.
+    pub start: Timestamp,
+    /// The end of the pass.
+    pub end: Timestamp,
+    /// Whether the lane can call up the container now.
+    pub is_next: bool,
 }
 
 impl CandidateLane {
@@ -150,9 +140,14 @@ impl CandidateLane {
     }
 }
 
-/// Returns how long a container is not called up after missing this many call-ups: 5 minutes, doubling up to 320.
-pub fn pause_after_absence_ms(absences: u32) -> u64 {
-    (5 * 60_000) << (absences.clamp(1, 7) - 1)
+/// Returns how long a container is not called up after missing this many call-ups: 5 minutes, doubling up to 320, but
+/// at most half the time that is left until its deadline.
+pub fn pause_after_absence_ms(absences: u32, now: Timestamp, due_at: Option<Timestamp>) -> u64 {
+    const FIRST_PAUSE_MS: u64 = 5 * 60_000;
+    let left_ms = due_at
+        .filter(|due_at| *due_at > now)
+        .map_or(u64::MAX, |due_at| due_at.millis_since(now));
+    (left_ms / 2).clamp(FIRST_PAUSE_MS, FIRST_PAUSE_MS << (absences.clamp(1, 7) - 1))
 }
 
 /// Returns the assignments to commit now, at most one per lane.
@@ -162,86 +157,45 @@ pub fn plan(
     lanes: &[CandidateLane],
     config: &PlannerConfig,
 ) -> Vec<Assignment> {
-    let mut can_call_up = Vec::from_iter(lanes.iter().map(|lane| lane.can_call_up(now)));
-    let mut starts = first_starts(now, lanes);
-    let mut assignments = Vec::new();
-    for rank in ranks(now, waiting, lanes, config) {
-        if !can_call_up.contains(&true) {
-            break;
-        }
-        let mut queue = Queue::new(&rank, lanes, &starts, config);
-        let mut turns = LaneTurns::new(lanes, &starts);
-        while can_call_up.contains(&true)
-            && let Some((container, pass)) = next_pass(&mut queue, &mut turns, &mut starts)
-        {
-            if std::mem::take(&mut can_call_up[pass.lane]) {
-                assignments.push(Assignment {
-                    inspection: container.inspection,
-                    expect: container.version,
-                    lane: lanes[pass.lane].lane,
-                    lane_epoch: lanes[pass.lane].epoch,
-                });
-            }
-        }
-    }
-    assignments
+    let passes = plan_ahead(now, waiting, lanes, config, 0).into_iter();
+    passes.filter(|pass| pass.is_next).map(|pass| pass.assignment).collect()
 }
 
-/// Returns each container's expected call-up, and the deadlines that the lanes cannot keep.
-pub fn forecast(
+/// Plays the queue in calling order, until each lane that can call up has a container and there are `passes_min` passes.
+pub fn plan_ahead(
     now: Timestamp,
     waiting: &[WaitingContainer],
     lanes: &[CandidateLane],
     config: &PlannerConfig,
-) -> Forecast {
+    passes_min: usize,
+) -> Vec<PlannedPass> {
+    let mut can_call_up = Vec::from_iter(lanes.iter().map(|lane| lane.can_call_up(now)));
     let mut starts = first_starts(now, lanes);
-    let mut next_call_at = Vec::from_iter(lanes.iter().zip(&starts).map(|(lane, start)| {
-        let current_pass_start = Timestamp(start.0.saturating_sub(lane.cycle_ms()));
-        if lane.slot_free {
-            now
-        } else {
-            current_pass_start.max(now)
+    let mut passes = Vec::new();
+    let is_complete = |count: usize, can_call_up: &[bool]| count >= passes_min && !can_call_up.contains(&true);
+    for rank in ranks(now, waiting, lanes, config) {
+        if is_complete(passes.len(), &can_call_up) {
+            break;
         }
-    }));
-    let passes_per_order = lanes.len().max(waiting.len() / FORECAST_REORDERINGS);
-    let mut forecast = Forecast::default();
-    for mut rank in ranks(now, waiting, lanes, config) {
-        loop {
-            let mut queue = Queue::new(&rank, lanes, &starts, config);
-            let mut turns = LaneTurns::new(lanes, &starts);
-            let passes = std::iter::from_fn(|| next_pass(&mut queue, &mut turns, &mut starts));
-            let called_before = forecast.call_ups.len();
-            for (container, pass) in passes.take(passes_per_order) {
-                let lane = &lanes[pass.lane];
-                let called_at = std::mem::replace(&mut next_call_at[pass.lane], pass.start);
-                let is_interrupted = |closure: &Range<Timestamp>| called_at < closure.end && closure.end <= pass.start;
-                forecast.call_ups.push(ExpectedCallUp {
+        let mut queue = Queue::new(&rank, lanes, &starts, config);
+        let mut turns = LaneTurns::new(lanes, &starts);
+        while !is_complete(passes.len(), &can_call_up)
+            && let Some((container, pass)) = next_pass(&mut queue, &mut turns, &mut starts)
+        {
+            passes.push(PlannedPass {
+                assignment: Assignment {
                     inspection: container.inspection,
-                    lane: lane.lane,
-                    called_at: if lane.closures.iter().any(is_interrupted) {
-                        pass.start
-                    } else {
-                        called_at
-                    },
-                    scanned_at: pass.end,
-                });
-                if container.due_at.is_some_and(|due_at| due_at < pass.end) {
-                    forecast.lost_deadlines.push(container.inspection);
-                }
-            }
-            rank = queue.into_remaining();
-            if forecast.call_ups.len() == called_before {
-                break;
-            }
+                    expect: container.version,
+                    lane: lanes[pass.lane].lane,
+                    lane_epoch: lanes[pass.lane].epoch,
+                },
+                start: pass.start,
+                end: pass.end,
+                is_next: std::mem::take(&mut can_call_up[pass.lane]),
+            });
         }
-        let never_scanned = rank.iter().filter(|container| container.due_at.is_some());
-        forecast
-            .lost_deadlines
-            .extend(never_scanned.map(|container| container.inspection));
     }
-    forecast.call_ups.sort_by_key(|call_up| call_up.called_at);
-    forecast.lost_deadlines.sort_unstable();
-    forecast
+    passes
 }
 
 /// Gives the next container to the first lane that can scan one, and advances that lane's entry in `starts`.

@@ -1,6 +1,7 @@
 //! Lanes and their devices, raw readings, and the evidence derived from them.
 
 pub mod barrier;
+pub mod calendar;
 pub(crate) mod custom;
 pub mod device_duty;
 pub(crate) mod device_mark;

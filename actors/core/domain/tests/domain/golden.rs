@@ -936,6 +936,7 @@ fn external_body(index: usize) -> Option<(&'static str, ExternalBody)> {
         ExternalBody::Scan(_) => unreachable!("pinned in scans.rs"),
         ExternalBody::Rollout(_) => unreachable!("pinned in rollout.rs"),
         ExternalBody::Webhook { .. } => unreachable!("pinned in webhooks.rs"),
+        ExternalBody::Planning(_) => unreachable!("pinned in calendar.rs"),
         ExternalBody::PutInstallation { .. } | ExternalBody::RequestCertificate { .. } => {
             unreachable!("pinned in installation.rs")
         }
@@ -1089,6 +1090,7 @@ fn cluster_command(index: usize) -> Option<(&'static str, ClusterCommand)> {
         | ClusterCommand::SetDrawKey { .. }
         | ClusterCommand::ChargeShare { .. }
         | ClusterCommand::ExpirePersonalData { .. } => unreachable!("pinned in selection.rs"),
+        ClusterCommand::Planning(_) => unreachable!("pinned in calendar.rs"),
         ClusterCommand::RecordMailSent { .. } => unreachable!("pinned in mail.rs"),
         ClusterCommand::AdvanceWebhooks { .. } | ClusterCommand::SuspendWebhook { .. } => {
             unreachable!("pinned in webhooks.rs")

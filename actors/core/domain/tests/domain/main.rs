@@ -3,6 +3,7 @@
 
 mod absences;
 mod air;
+mod calendar;
 mod column_choices;
 mod condition;
 mod device_duties;

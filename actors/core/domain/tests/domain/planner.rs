@@ -1,11 +1,12 @@
-//! Tests of the lane planner: the calling order, closures, the forecast, and its properties on random ports.
+//! Tests of the lane planner: the calling order, closures, windows, and its properties on random ports.
 
 use std::collections::BTreeSet;
 
 use portcullis_domain::evidence::Modality::{self, Nqr, Radiation, Radiography};
 use portcullis_domain::id::{CommandNo, Epoch, InspectionNo, LaneId, Timestamp};
 use portcullis_domain::schedule::{
-    Assignment, CandidateLane, CycleMeter, Forecast, PlannerConfig, WaitingContainer, forecast, plan,
+    Assignment, CallUpWindow, CandidateLane, CycleMeter, PlannedPass, PlannerConfig, WaitingContainer,
+    pause_after_absence_ms, plan, plan_ahead,
 };
 use proptest::prelude::*;
 
@@ -68,8 +69,27 @@ fn calls(waiting: &[WaitingContainer], lanes: &[CandidateLane]) -> Vec<(u64, u32
         .collect()
 }
 
-fn expected(waiting: &[WaitingContainer], lanes: &[CandidateLane]) -> Forecast {
-    forecast(NOW, waiting, lanes, &PlannerConfig::default())
+/// Plays the whole queue.
+fn expected(waiting: &[WaitingContainer], lanes: &[CandidateLane]) -> Vec<PlannedPass> {
+    plan_ahead(NOW, waiting, lanes, &PlannerConfig::default(), usize::MAX)
+}
+
+fn order(waiting: &[WaitingContainer], lanes: &[CandidateLane]) -> Vec<u64> {
+    Vec::from_iter(expected(waiting, lanes).iter().map(|pass| pass.assignment.inspection.0))
+}
+
+/// Returns the containers that are scanned after their deadline or never.
+fn lost(waiting: &[WaitingContainer], lanes: &[CandidateLane]) -> Vec<u64> {
+    let passes = expected(waiting, lanes);
+    let is_kept = |no, due_at| {
+        passes
+            .iter()
+            .any(|pass| pass.assignment.inspection == no && pass.end <= due_at)
+    };
+    let late = waiting
+        .iter()
+        .filter(|one| one.due_at.is_some_and(|due_at| !is_kept(one.inspection, due_at)));
+    late.map(|one| one.inspection.0).collect()
 }
 
 #[test]
@@ -81,8 +101,7 @@ fn order_is_priority_then_deadlines_that_cannot_wait_then_age() {
         container(4, 0, None),
     ];
     waiting[3].priority = 1;
-    let order = expected(&waiting, &one_lane()).call_ups;
-    assert_eq!(Vec::from_iter(order.iter().map(|call| call.inspection.0)), [4, 3, 2, 1]);
+    assert_eq!(order(&waiting, &one_lane()), [4, 3, 2, 1]);
     assert_eq!(calls(&waiting, &one_lane()), [(4, 1)]);
 }
 
@@ -100,23 +119,19 @@ fn many_distant_deadlines_start_early_enough() {
     let mut waiting = backlog(50, HOUR);
     waiting.extend((1..=90).map(|no| container(no, 0, Some(3 * HOUR))));
     assert_eq!(calls(&waiting, &one_lane()), [(1, 1)]);
-    assert_eq!(expected(&waiting, &one_lane()).lost_deadlines, []);
+    assert_eq!(lost(&waiting, &one_lane()), [0; 0]);
 }
 
 #[test]
-fn lost_deadline_displaces_nobody_and_is_reported() {
+fn lost_deadline_displaces_nobody() {
     let waiting = [
         container(1, 0, Some(MINUTE)),
         container(2, 0, Some(3 * MINUTE)),
         container(3, HOUR, None),
         needing_portal(container(4, HOUR, Some(HOUR))),
     ];
-    let forecast = expected(&waiting, &one_lane());
-    assert_eq!(
-        Vec::from_iter(forecast.call_ups.iter().map(|call| call.inspection.0)),
-        [2, 3, 1]
-    );
-    assert_eq!(forecast.lost_deadlines, [InspectionNo(1), InspectionNo(4)]);
+    assert_eq!(order(&waiting, &one_lane()), [2, 3, 1]);
+    assert_eq!(lost(&waiting, &one_lane()), [1, 4]);
 }
 
 #[test]
@@ -152,9 +167,11 @@ fn deadline_within_a_closure_is_served_before_it() {
     assert_eq!(calls(&waiting, &lanes), [(100, 1)]);
     lanes[0].closures.push(at(10 * MINUTE)..at(8 * HOUR));
     assert_eq!(calls(&waiting, &lanes), [(1, 1)]);
-    let call_ups = expected(&waiting, &lanes).call_ups;
-    let times = Vec::from_iter(call_ups[3..7].iter().map(|call| call.called_at));
-    assert_eq!(times, [4 * MINUTE, 6 * MINUTE, 8 * HOUR, 8 * HOUR].map(at));
+    let starts = Vec::from_iter(expected(&waiting, &lanes)[3..7].iter().map(|pass| pass.start));
+    assert_eq!(
+        starts,
+        [6 * MINUTE, 8 * MINUTE, 8 * HOUR, 8 * HOUR + 2 * MINUTE].map(at)
+    );
     lanes[0].closures[0].start = NOW;
     assert_eq!(calls(&waiting, &lanes), []);
 }
@@ -174,6 +191,16 @@ fn cycle_is_measured_only_between_call_ups_of_a_busy_lane() {
         meter.mean_s(),
         Some((70 + 80 + 750) / 3),
         "an outage counts as ten cycles"
+    );
+}
+
+#[test]
+fn pause_after_an_absence_grows_but_leaves_time_for_the_deadline() {
+    let minutes = |absences, due_in_s: Option<i64>| pause_after_absence_ms(absences, NOW, due_in_s.map(at)) / 60_000;
+    assert_eq!([1, 2, 5, 30].map(|absences| minutes(absences, None)), [5, 10, 80, 320]);
+    assert_eq!(
+        [HOUR, MINUTE, -HOUR].map(|due_in_s| minutes(5, Some(due_in_s))),
+        [30, 5, 80]
     );
 }
 
@@ -203,11 +230,7 @@ fn plans_ten_thousand_containers_on_fifty_lanes() {
         durations.min().unwrap()
     };
     let plan_time = fastest(&|| assert_eq!(calls(&waiting, &lanes).len(), 50));
-    let forecast_time = fastest(&|| {
-        let forecast = expected(&waiting, &lanes);
-        assert_eq!((forecast.call_ups.len(), forecast.lost_deadlines.len()), (10_000, 0));
-    });
-    println!("plan: {plan_time:?}; forecast: {forecast_time:?}");
+    println!("plan: {plan_time:?}");
 }
 
 fn any_sensors() -> impl Strategy<Value = Vec<Modality>> {
@@ -277,23 +300,34 @@ proptest! {
     }
 
     #[test]
-    fn forecast_starts_with_the_plan_and_scans_everybody_once_on_an_open_lane(
+    fn whole_play_starts_with_the_plan_and_scans_everybody_once_on_an_open_lane(
         waiting in any_queue(),
         lanes in any_lanes(),
     ) {
-        let call_ups = expected(&waiting, &lanes).call_ups;
+        let passes = expected(&waiting, &lanes);
         let scannable = waiting.iter().filter(|container| lanes.iter().any(|lane| lane.can_scan(&container.needs)));
-        let mut called = Vec::from_iter(call_ups.iter().map(|call| call.inspection));
+        let mut called = Vec::from_iter(passes.iter().map(|pass| pass.assignment.inspection));
         called.sort_unstable();
         prop_assert_eq!(called, Vec::from_iter(scannable.map(|container| container.inspection)));
-        for call in &call_ups {
-            let lane = &lanes[call.lane.0 as usize];
-            let start = Timestamp(call.scanned_at.0 - u64::from(lane.pass_s) * 1000);
-            prop_assert!(NOW <= call.called_at && call.called_at <= start);
-            prop_assert!(!lane.closures.iter().any(|closed| closed.contains(&start) || closed.contains(&call.called_at)));
+        for pass in &passes {
+            let lane = &lanes[pass.assignment.lane.0 as usize];
+            prop_assert!(NOW <= pass.start && !lane.closures.iter().any(|closed| closed.contains(&pass.start)));
         }
-        if let Some(first) = assignments(&waiting, &lanes).first() {
-            prop_assert!(call_ups.iter().any(|call| call.lane == first.lane && call.called_at == NOW));
+        let next = passes.iter().filter(|pass| pass.is_next).map(|pass| pass.assignment);
+        prop_assert_eq!(Vec::from_iter(next), assignments(&waiting, &lanes));
+    }
+
+    #[test]
+    fn window_holds_the_call_up_is_narrow_and_stays(now_s in 0..HOUR, wait_s in 0..24 * HOUR, drift_s in -900..900_i64) {
+        let (now, expected) = (at(now_s), at(now_s + wait_s));
+        let window = CallUpWindow::revise(None, now, expected);
+        prop_assert_eq!(window.is_some(), wait_s >= 10 * MINUTE);
+        if let Some(CallUpWindow { from, until }) = window {
+            prop_assert!(from <= expected && expected < until);
+            prop_assert!(until.millis_since(from) <= (30 * MINUTE).max(wait_s / 3) as u64 * 1000);
+            prop_assert_eq!(CallUpWindow::revise(window, now, at(now_s + wait_s + drift_s)), window);
+            let late = until.plus_millis(600_000);
+            prop_assert!(CallUpWindow::revise(window, now, late).is_some_and(|moved| late < moved.until));
         }
     }
 }

@@ -3,6 +3,7 @@
 use portcullis_domain::event::{Event, events_outside};
 use portcullis_proto::v1::event::{self as pb_event, Details};
 
+use crate::calendar::encode_calendar_change;
 use crate::device_duty::encode_duty_change;
 use crate::lane::encode_lane_spec;
 
@@ -29,6 +30,27 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             lane: lane.0,
             change: Some(encode_duty_change(device, *change, reason)),
         }),
+        Event::LaneCalendarChanged { lane, change } => Details::LaneCalendarChanged(pb_event::LaneCalendarChanged {
+            lane: lane.0,
+            change: Some(encode_calendar_change(change)),
+        }),
+        Event::UtcOffsetsSet { offsets } => Details::UtcOffsetsSet(pb_event::UtcOffsetsSet {
+            offsets: Vec::from_iter(
+                offsets
+                    .0
+                    .iter()
+                    .map(|&(from, offset_s)| pb_event::utc_offsets_set::Offset {
+                        from_ms: from.0,
+                        offset_s,
+                    }),
+            ),
+        }),
+        Event::ServiceStandardSet { terminal, standard_ms } => {
+            Details::ServiceStandardSet(pb_event::ServiceStandardSet {
+                terminal: terminal.to_string(),
+                standard_ms: *standard_ms,
+            })
+        }
         events_outside!(Lane) => return None,
     })
 }

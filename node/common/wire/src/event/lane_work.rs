@@ -18,6 +18,16 @@ pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
             equipment_id: equipment.to_string(),
             lane: lane.map(|lane| lane.0),
         }),
+        Event::CallUpWindowSet {
+            inspection,
+            equipment,
+            window,
+        } => Details::CallUpWindowSet(pb_event::CallUpWindowSet {
+            inspection: inspection.0,
+            equipment_id: equipment.to_string(),
+            from_ms: window.map(|window| window.from.0),
+            until_ms: window.map(|window| window.until.0),
+        }),
         Event::ChecksChanged {
             inspection,
             equipment,

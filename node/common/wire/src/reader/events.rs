@@ -73,6 +73,7 @@ impl Reader {
             // This event lists all inspections of a document, including those at other terminals.
             E::DocumentStored(_) if self.terminals.is_some() => withheld_placeholder(&encoded),
             E::DeviceDutyChanged { .. } => withheld_placeholder(&encoded),
+            E::ServiceStandardSet { terminal, .. } if !self.covers_terminal(terminal) => withheld_placeholder(&encoded),
             E::Founded { .. } | E::LaneModeSet { .. } => without_details(encoded),
             E::AlarmRaised { alarm, .. }
             | E::AlarmCleared { alarm }
@@ -87,6 +88,7 @@ impl Reader {
             }
             E::Enqueued { .. }
             | E::LaneAdvised { .. }
+            | E::CallUpWindowSet { .. }
             | E::Assigned { .. }
             | E::PassStarted { .. }
             | E::Aborted { .. } => encoded,

@@ -1,6 +1,6 @@
 //! `portcullis evaluate schedule`: compares waiting times under the cluster's planner with simpler dispatch rules.
 
-use portcullis_learning::schedule::{
+use portcullis_planning::{
     Breakdowns, Conditions, LaneModel, ScheduleReport, Traffic, compare_strategies, read_arrivals, read_lanes,
 };
 

@@ -73,6 +73,8 @@ impl Ledger {
             Event::DeviceDutyChanged {
                 device, change, reason, ..
             } => self.evolve_device_duty(entry, actor, device, change, reason),
+            // `track_planning` applies these.
+            Event::LaneCalendarChanged { .. } | Event::UtcOffsetsSet { .. } | Event::ServiceStandardSet { .. } => {}
             events_outside!(Lane) => {}
         }
     }

@@ -9,7 +9,7 @@ use crate::freight::equipment::EquipmentId;
 use crate::ledger::{Decision, Ledger};
 use crate::log::command::{
     ActorBody, ActorCommand, AllocationCommand, ClusterCommand, ExternalBody, ImageReviewCommand, InspectionSummary,
-    RecoveryCommand, RolloutCommand, ScanCommand, TargetingCommand, UserCommand, VisitCommand,
+    PlanningStep, RecoveryCommand, RolloutCommand, ScanCommand, TargetingCommand, UserCommand, VisitCommand,
 };
 use crate::log::event::{Actor, Event, Leaf};
 use crate::log::outcome::Answer;
@@ -63,6 +63,8 @@ impl Ledger {
         {
             let body = ExternalBody::Targeting(TargetingCommand::ReplaceDrawKey { public, secret });
             Some(self.decide_external(source, principal, body))
+        } else if let (Actor::Cluster, Event::LaneSwitched { lane, .. }) = (&leaf.actor, event) {
+            Some(self.decide_planning_step(&PlanningStep::FollowCalendar(*lane)))
         } else if let Some(command) = self.cluster_command(event) {
             (leaf.actor == Actor::Cluster).then(|| self.decide_cluster(&command))
         } else if let Some(body) = external_command(event) {
@@ -236,6 +238,9 @@ impl Ledger {
                 folder_readable: true,
                 delivered_until: Some(self.now),
             },
+            Event::CallUpWindowSet { inspection, window, .. } => {
+                ClusterCommand::Planning(PlanningStep::SetCallUpWindow { inspection, window })
+            }
             Event::RecoveryStarted { size: 0, until, .. } => ClusterCommand::FreezeReplaced { replaced_at: until },
             // `Found` founds (bootstraps) the cluster.
             Event::Founded { cluster, ref policy } => ClusterCommand::Found {

@@ -267,6 +267,8 @@ pub enum ClusterCommand {
         /// The time of the restore, after which holds may have gone to the successor.
         replaced_at: crate::base::id::Timestamp,
     },
+    /// Carries out the plan for the lanes.
+    Planning(super::PlanningStep),
     /// Allocates an image to an analyst, or takes it back.
     Allocation(super::AllocationCommand),
     /// Records a heartbeat from a scanner's gateway. Changes the replicated state, but adds no entry to the decision
@@ -293,7 +295,7 @@ canonical!(enum ClusterCommand {
     14 => SetDrawKey { public, secret, replaces },
     24 => SetLogKey { public, secret, endorsement, replaces },
     15 => ExpirePersonalData { records },
-    48 => ExpireWaits { inspection }, 83 => FreezeReplaced { replaced_at },
+    48 => ExpireWaits { inspection }, 83 => FreezeReplaced { replaced_at }, 90 => Planning(step),
     26 => RecordFairness { policy, check },
     20 => AdvanceWebhooks { progress }, 21 => SuspendWebhook { name, run },
     75 => RecordMailSent { recipients, totals },

@@ -85,7 +85,7 @@ impl CommandBody {
         use {ActorBody as A, ClusterCommand as C, DocumentCommand as D, ExternalBody as E, VisitCommand as V};
         match self {
             Self::External(ExternalCommand {
-                body: E::Visit(V::RetractExit { .. }),
+                body: E::Visit(V::RetractExit { .. }) | E::Planning(_),
                 ..
             })
             | Self::Actor(ActorCommand { body: A::Align(_), .. }) => Version::V8,
@@ -186,7 +186,7 @@ impl CommandBody {
             ) => Version::V1,
             Self::External(ExternalCommand { body: E::User(_), .. }) => Version::V6,
             Self::Cluster(C::ExpireWaits { .. }) => Version::V6,
-            Self::Cluster(C::FreezeReplaced { .. }) => Version::V8,
+            Self::Cluster(C::FreezeReplaced { .. } | C::Planning(_)) => Version::V8,
             // Allowed at any version, because the node that restores a backup is the new cluster's only member.
             Self::Cluster(C::RestoreFrozen { .. }) => Version::V1,
             Self::External(ExternalCommand {
@@ -272,7 +272,7 @@ impl CommandBody {
             Self::External(ExternalCommand {
                 body: E::Targeting(TargetingCommand::AddRule(spec)),
                 ..
-            }) => spec.condition.min_version().max(Version::V3),
+            }) => spec.min_version(),
             Self::External(ExternalCommand {
                 body: E::BeginSession { login, .. },
                 ..

@@ -393,6 +393,8 @@ pub enum ExternalBody {
         /// The key to certify, as a DER `SubjectPublicKeyInfo`.
         public_key: Vec<u8>,
     },
+    /// Changes a lane's calendar or a terminal's service standard.
+    Planning(super::PlanningCommand),
 }
 
 canonical!(enum ExternalBody {
@@ -419,5 +421,5 @@ canonical!(enum ExternalBody {
     49 => RetireLogKey { lost, reason },
     58 => AddStandby { wanted, above, incarnation, address },
     41 => Targeting(command), 42 => Rollout(command), 45 => Document(command), 50 => Visit(command),
-    51 => Scan(command), 52 => Recovery(command), 60 => ImageReview(command)
+    51 => Scan(command), 52 => Recovery(command), 60 => ImageReview(command), 90 => Planning(command)
 });

@@ -99,6 +99,7 @@ impl Event {
             | Self::Enqueued { .. }
             | Self::Assigned { .. }
             | Self::LaneAdvised { .. }
+            | Self::CallUpWindowSet { .. }
             | Self::PassStarted { .. }
             | Self::EvidenceRecorded { .. }
             | Self::Aborted { .. }

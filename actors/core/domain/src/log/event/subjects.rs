@@ -105,7 +105,7 @@ impl Subject for AlarmKey {
             Self::Exit(equipment) | Self::Alone(equipment) | Self::Radiation(equipment) => equipment.add_to(subjects),
             Self::Late(equipment) | Self::Manifest(equipment) | Self::Storage(equipment) => equipment.add_to(subjects),
             Self::Transit(equipment) | Self::Collector(equipment) | Self::Scan(equipment) => equipment.add_to(subjects),
-            Self::Lane(lane) | Self::Observing(lane) => lane.add_to(subjects),
+            Self::Lane(lane) | Self::Observing(lane) | Self::Unable(lane) => lane.add_to(subjects),
             _ => {}
         }
     }

@@ -16,6 +16,7 @@ impl Inspection {
     pub(super) fn apply_lane_work_event(&mut self, position: LogPosition, event: Event) {
         match event {
             Event::LaneAdvised { lane, .. } => self.visit.lane_work.advised_lane = lane.map(|lane| (lane, position.at)),
+            Event::CallUpWindowSet { window, .. } => self.visit.lane_work.window = window,
             Event::RescanOrdered { .. } => {
                 self.visit.lane_work.rescan_order = Some((position.entry, position.at));
                 // Scans from before the order cannot count as the rescan.

@@ -1,5 +1,6 @@
 //! Measures a lane's cycle: the time from one call-up to the next while the lane is busy.
 
+use crate::base::codec::canonical;
 use crate::base::id::Timestamp;
 
 /// The number of cycles in the moving average. Enough that one absent truck changes it by about a tenth.
@@ -9,13 +10,15 @@ const OUTAGE_FACTOR: u64 = 10;
 
 /// A moving average of a lane's cycle. Unlike the duration of a pass, it includes the drive to the lane, the barrier,
 /// and the time lost to absent trucks.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct CycleMeter {
     mean_ms: u64,
     cycles: u64,
     /// The latest call-up, if the lane was busy then.
     busy_since: Option<Timestamp>,
 }
+
+canonical!(struct CycleMeter { mean_ms, cycles, busy_since });
 
 impl CycleMeter {
     /// Records a call-up that came as soon as the previous container started its pass.
@@ -34,6 +37,11 @@ impl CycleMeter {
     /// Records that the lane had no container to call up, so the current cycle does not count.
     pub fn record_idle(&mut self) {
         self.busy_since = None;
+    }
+
+    /// Returns whether enough cycles are measured to publish times that depend on the mean.
+    pub(crate) fn is_settled(&self) -> bool {
+        self.cycles >= AVERAGED_CYCLES / 4
     }
 
     /// Returns the mean cycle in seconds, or `None` before the first cycle.

@@ -86,12 +86,6 @@ impl<'a> Queue<'a> {
         Some(entry.container)
     }
 
-    /// Returns the containers that no lane has taken, oldest first.
-    pub(super) fn into_remaining(self) -> Vec<&'a WaitingContainer> {
-        let remaining = self.entries.into_iter().filter(|entry| !entry.is_taken);
-        remaining.map(|entry| entry.container).collect()
-    }
-
     fn classify(containers: &[&'a WaitingContainer], lanes: &[CandidateLane], starts: &[Timestamp]) -> Self {
         let mut lane_sets: Vec<Vec<usize>> = Vec::new();
         let mut class_of_needs: BTreeMap<&[Modality], usize> = BTreeMap::new();

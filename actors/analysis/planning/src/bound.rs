@@ -3,14 +3,14 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, BinaryHeap};
 
-use super::arrivals::Arrival;
-use super::lanes::LaneModel;
+use crate::arrivals::Arrival;
+use crate::lanes::LaneModel;
 
 /// Returns a lower bound for lanes that never fail and take their mean time for every pass. `arrivals` are ordered by
 /// their ready time.
 ///
 /// Each set of lanes that some container depends on gives a bound, and the highest one counts.
-pub(super) fn fewest_missed(arrivals: &[Arrival], lanes: &[LaneModel]) -> usize {
+pub(crate) fn fewest_missed(arrivals: &[Arrival], lanes: &[LaneModel]) -> usize {
     let mut deadlines = Vec::new();
     let mut unscannable = 0;
     for arrival in arrivals {

@@ -3,8 +3,8 @@
 use portcullis_domain::evidence::Modality;
 use thiserror::Error;
 
-use crate::noise::SeededRng;
 use portcullis_detectors::table::{CellLocation, Row, Table, TableError};
+use portcullis_scans::noise::SeededRng;
 
 const COLUMNS: [&str; 4] = ["ready_s", "due_s", "needs", "priority"];
 const DAY_MS: f64 = 86_400_000.0;
@@ -87,7 +87,7 @@ impl Traffic {
 }
 
 /// Samples a log-normal pass duration factor with mean 1.
-pub(super) fn sample_duration_factor(rng: &mut SeededRng) -> f64 {
+pub(crate) fn sample_duration_factor(rng: &mut SeededRng) -> f64 {
     libm::exp(PASS_DURATION_SIGMA * rng.normal() - PASS_DURATION_SIGMA * PASS_DURATION_SIGMA / 2.0)
 }
 
@@ -145,7 +145,7 @@ pub fn read_arrivals(bytes: &[u8]) -> Result<Vec<Arrival>, InputError> {
     Ok(arrivals)
 }
 
-pub(super) fn invalid_cell(row: &Row<'_>, column: usize, reason: &str) -> InputError {
+pub(crate) fn invalid_cell(row: &Row<'_>, column: usize, reason: &str) -> InputError {
     InputError::Cell {
         place: row.cell_location(column),
         why: reason.to_owned(),
@@ -153,7 +153,7 @@ pub(super) fn invalid_cell(row: &Row<'_>, column: usize, reason: &str) -> InputE
 }
 
 /// Returns `None` for an empty cell.
-pub(super) fn read_seconds_as_ms(row: &Row<'_>, column: usize) -> Result<Option<u64>, InputError> {
+pub(crate) fn read_seconds_as_ms(row: &Row<'_>, column: usize) -> Result<Option<u64>, InputError> {
     if row.text(column).trim().is_empty() {
         return Ok(None);
     }
@@ -162,7 +162,7 @@ pub(super) fn read_seconds_as_ms(row: &Row<'_>, column: usize) -> Result<Option<
     Ok(Some((value * 1_000.0).round() as u64))
 }
 
-pub(super) fn read_modalities(row: &Row<'_>, column: usize) -> Result<Vec<Modality>, InputError> {
+pub(crate) fn read_modalities(row: &Row<'_>, column: usize) -> Result<Vec<Modality>, InputError> {
     let words = row.text(column).split_whitespace();
     let modalities = words.map(str::parse::<Modality>).collect::<Result<Vec<_>, _>>();
     modalities.map_err(|error| invalid_cell(row, column, &format!("is not a list of detectors: {}", error.why)))

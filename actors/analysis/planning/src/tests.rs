@@ -7,7 +7,7 @@ use portcullis_domain::evidence::Modality::{self, Nqr, Radiation, Radiography, T
 use portcullis_test_support::Missing;
 
 use super::*;
-use crate::noise::SeededRng;
+use portcullis_scans::noise::SeededRng;
 
 const MINUTE_MS: u64 = 60_000;
 const HOUR_MS: f64 = 3_600_000.0;
@@ -237,14 +237,8 @@ fn waits_at_one_lane_match_the_formula() {
             random_cycles,
             ..Conditions::STEADY
         };
-        let stats = port::run(
-            DispatchStrategy::Planner,
-            &arrivals,
-            &lanes("radiography radiation,60,\n"),
-            conditions,
-            1,
-        );
-        let mean = stats.report(DispatchStrategy::Planner).wait_minutes.mean;
+        let stats = DispatchStrategy::Planner.run(&arrivals, &lanes("radiography radiation,60,\n"), conditions, 1);
+        let mean = stats.report(DispatchStrategy::Planner.as_str()).wait_minutes.mean;
         assert!(
             (mean / expected - 1.0).abs() < 0.04,
             "{mean} against {expected} at a load of {load}"

@@ -1,4 +1,4 @@
-//! Simulates lane queues to compare waiting times under the cluster's planner and baseline dispatch strategies.
+//! Simulates lane queues: for a terminal's [`outlook`], and to compare the cluster's planner with simpler strategies.
 //!
 //! Recorded or generated arrivals are dispatched to lanes that support different modalities, close and fail. Every
 //! strategy gets the same arrivals, pass durations, failures and absent trucks. As in production, the next container is
@@ -7,14 +7,18 @@
 mod arrivals;
 mod bound;
 mod dispatch;
+pub mod duties;
 mod lanes;
+pub mod outlook;
 mod port;
+mod sizing;
 
 use serde::Serialize;
 
 pub use arrivals::{Arrival, InputError, Traffic, read_arrivals};
 pub use dispatch::DispatchStrategy;
 pub use lanes::{Breakdowns, Conditions, LaneModel, read_lanes};
+pub use sizing::{Demand, fewest_lanes};
 
 /// Results for one dispatch strategy.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -66,9 +70,9 @@ pub fn compare_strategies(runs: &[(u64, Vec<Arrival>)], lanes: &[LaneModel], con
     let by_strategy = DispatchStrategy::ALL.map(|strategy| {
         let mut stats = port::RunStats::default();
         for (seed, arrivals) in runs {
-            stats.add(port::run(strategy, arrivals, lanes, conditions, *seed));
+            stats.add(strategy.run(arrivals, lanes, conditions, *seed));
         }
-        stats.report(strategy)
+        stats.report(strategy.as_str())
     });
     let all_arrivals = runs.iter().flat_map(|(_, arrivals)| arrivals);
     let deadlines = all_arrivals.filter(|arrival| arrival.due_ms.is_some()).count();

@@ -5,8 +5,8 @@ use std::ops::Range;
 use portcullis_detectors::table::Table;
 use portcullis_domain::evidence::Modality;
 
-use super::arrivals::{Arrival, InputError, invalid_cell, read_modalities, read_seconds_as_ms};
-use crate::noise::SeededRng;
+use crate::arrivals::{Arrival, InputError, invalid_cell, read_modalities, read_seconds_as_ms};
+use portcullis_scans::noise::SeededRng;
 
 const COLUMNS: [&str; 3] = ["sensors", "cycle_s", "closed_s"];
 const LANES_MAX: usize = 1_000;
@@ -69,12 +69,12 @@ impl LaneModel {
             .collect()
     }
 
-    pub(super) fn can_scan(&self, arrival: &Arrival) -> bool {
+    pub(crate) fn can_scan(&self, arrival: &Arrival) -> bool {
         arrival.needs.iter().all(|need| self.can.contains(need))
     }
 
     /// Returns the first time from `at_ms` on that is in no closure.
-    pub(super) fn next_open_ms(&self, at_ms: u64) -> u64 {
+    pub(crate) fn next_open_ms(&self, at_ms: u64) -> u64 {
         let after = |at_ms: u64, closure: &Range<u64>| if closure.contains(&at_ms) { closure.end } else { at_ms };
         self.closures_ms.iter().fold(at_ms, after)
     }
@@ -102,7 +102,7 @@ impl Default for Conditions {
 
 impl Breakdowns {
     /// Returns the lane and the period of each breakdown before `end_ms`.
-    pub(super) fn draw(self, arrivals: &[Arrival], lanes: usize, end_ms: u64, seed: u64) -> Vec<(usize, Range<u64>)> {
+    pub(crate) fn draw(self, arrivals: &[Arrival], lanes: usize, end_ms: u64, seed: u64) -> Vec<(usize, Range<u64>)> {
         let mut breakdowns = Vec::new();
         match (self, arrivals.first()) {
             (Self::Never, _) | (_, None) => {}
