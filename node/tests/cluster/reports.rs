@@ -1,4 +1,4 @@
-//! Runs all five reports through the CLI, with mTLS and roles, on a log with several weeks of deliberately biased
+//! Runs the reports through the CLI, with mTLS and roles, on a log with several weeks of deliberately biased
 //! history.
 
 use std::collections::BTreeMap;
@@ -127,6 +127,13 @@ async fn each_role_reads_its_reports_and_a_lasting_disparity_raises_the_alarm() 
     assert_denied(
         &port.run_as(terminal_system, &["report", "transparency"]).await,
         "NOT_PERMITTED",
+    );
+    assert_denied(&port.run_as(ana, &["report", "shift"]).await, "NOT_PERMITTED");
+    port.grant("person/ana", "operator", &[]).await;
+    let shift = report(&port, ana, "shift --since 30d").await;
+    assert_eq!(
+        cells(&shift, "terminals", "terminal:T1")["scans"]["value"],
+        truth.scanned.events
     );
     for name in ["kpi", "fairness", "compliance", "forecast"] {
         assert_denied(&port.run_as(ana, &["report", name]).await, "NOT_PERMITTED");

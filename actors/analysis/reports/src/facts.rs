@@ -1,9 +1,10 @@
-//! Fact rows: compact per-inspection summaries from which reports are computed. A row takes about 140 bytes and
+//! Fact rows: compact per-inspection summaries from which reports are computed. A row takes about 200 bytes and
 //! contains no trader names or free text.
 
 mod checks;
 mod encoding;
 mod image_readings;
+mod lane_use;
 mod revenue;
 mod timeline;
 
@@ -19,6 +20,7 @@ use portcullis_domain::visit::Closure;
 
 pub use checks::MissedCheck;
 pub use image_readings::AnalystReading;
+pub use lane_use::{LaneUse, Pass, Wait};
 pub use revenue::Revenue;
 pub use timeline::{Timeline, TrackedInspection};
 
@@ -37,6 +39,10 @@ pub struct Facts {
     pub stage: Stage,
     /// Stage transition times and lane use.
     pub timeline: Timeline,
+    /// Its waits, call-ups and passes.
+    pub lane_use: LaneUse,
+    /// Whether it has an automatic assessment although no sensor gave a reading.
+    pub lacks_readings: bool,
     /// Origin of the main goods item, which is the heaviest item (the first, if tied).
     pub origin: Option<Country>,
     /// The country of dispatch.
@@ -178,6 +184,8 @@ impl Facts {
             source,
             stage: Stage::Announced,
             timeline: Timeline::new(announced_at),
+            lane_use: LaneUse::default(),
+            lacks_readings: false,
             origin: None,
             dispatch: None,
             direction: None,
@@ -217,6 +225,8 @@ impl Facts {
         evidence.extend(trials.clone().flat_map(|scan| case.scan_evidence(scan)));
         let tier = tier.or(trials.map(|scan| scan.verdict.tier).max());
         let measured = evidence.into_iter().filter(|entry| entry.modality.is_measured());
+        let lane_use = tracked.lane_use.completed_from(case);
+        let has_readings = measured.clone().next().is_some() || lane_use.passes().any(|pass| pass.scanned_at.is_some());
         let selection = case.targeting.selection.as_deref();
         let mut grounds = selection.iter().flat_map(|entry| &entry.grounds);
         let manifest_final_step = case.manifest_evidence().and_then(|evidence| evidence.final_step());
@@ -238,6 +248,8 @@ impl Facts {
                 _ => case.stage,
             },
             timeline,
+            lane_use,
+            lacks_readings: tier.is_some() && !has_readings,
             origin: main_item.and_then(|item| Country::new(&item.origin)),
             dispatch: Country::new(&manifest.dispatch_country),
             direction: routing.direction,
@@ -278,8 +290,8 @@ impl Facts {
         }
     }
 
-    /// Returns the time of the latest activity: arrival, stage change, image reading or examination. Returns the
-    /// maximum timestamp while the case awaits an officer.
+    /// Returns the time of the latest activity: arrival, stage change, scan, deadline, image reading or examination.
+    /// Returns the maximum timestamp while the case awaits an officer or a lane.
     pub fn last_active_at(&self) -> Timestamp {
         let examined_at = self.examination.as_ref().map_or(Timestamp::ZERO, |record| record.at);
         let last_read_or_examined_at = self
@@ -287,14 +299,41 @@ impl Facts {
             .iter()
             .map(|record| record.at)
             .fold(examined_at, Ord::max);
+        let scans = self.lane_use.passes().filter_map(|pass| pass.scanned_at);
+        let last_lane_time = scans.chain(self.lane_use.due_at).fold(Timestamp::ZERO, Ord::max);
         match self.stage {
             Stage::UnderReview | Stage::Held => crate::period::MAX_TIMESTAMP,
+            _ if self.is_before_result() && !self.lane_use.waits.is_empty() => crate::period::MAX_TIMESTAMP,
             _ => self
                 .timeline
                 .changed_at
                 .max(self.timeline.ready_at)
+                .max(last_lane_time)
                 .max(last_read_or_examined_at),
         }
+    }
+
+    fn is_before_result(&self) -> bool {
+        use Stage::{Announced, Assigned, InPass, Profiled, Queued};
+        matches!(
+            self.stage,
+            Announced | Profiled | Queued | Assigned { .. } | InPass { .. }
+        )
+    }
+
+    /// Returns whether the container had neither been scanned nor had another result by `at`.
+    pub(crate) fn needs_lane_at(&self, at: Timestamp) -> bool {
+        let times = &self.timeline;
+        let results = [times.stopped_at, times.released_at].into_iter().flatten();
+        let result_at = results.fold(times.changed_at, Ord::min);
+        let is_open = self.is_before_result() && times.released_at.is_none();
+        (is_open || at < result_at) && self.lane_use.served_at.is_none_or(|served_at| at < served_at)
+    }
+
+    /// Returns the pass in progress.
+    pub(crate) fn running_pass(&self) -> Option<&Pass> {
+        let is_in_pass = matches!(self.stage, Stage::InPass { .. });
+        self.lane_use.live_passes.last().filter(|_| is_in_pass)
     }
 
     /// Returns whether the announcement was withdrawn. Withdrawn inspections are excluded from all rates.
@@ -321,9 +360,9 @@ impl Facts {
     }
 
     /// Returns whether the container was scanned and has a conclusion. Passing only the passive sensors, as every
-    /// container does, does not count as a scan.
+    /// container does, is no scan, and neither is a pass without a reading.
     pub fn is_scanned(&self) -> bool {
-        self.tier.is_some() && self.selection.is_none_or(|selection| selection.scan)
+        self.tier.is_some() && !self.lacks_readings && self.selection.is_none_or(|selection| selection.scan)
     }
 
     /// Returns the reason an examination is due, if any. Ignores examinations ordered at an officer's discretion, whose

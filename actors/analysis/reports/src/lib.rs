@@ -1,4 +1,4 @@
-//! Computes reports as pure functions of the decision log: KPIs, fairness, transparency, compliance and forecasts.
+//! Computes reports as pure functions of the decision log: KPIs, shifts, fairness, transparency, compliance and forecasts.
 //!
 //! Start with `facts`, which reduces the log to one row per inspection. Reports read those rows through
 //! `source::Source` and return a `document::Document`; `kpi::report` is a typical example. `stats` provides the
@@ -14,6 +14,7 @@ pub mod forecast;
 pub mod kpi;
 pub mod period;
 pub mod pilot;
+pub mod shift;
 pub mod simulation;
 pub mod source;
 pub mod stats;

@@ -8,7 +8,7 @@ use portcullis_domain::lane::DeviceKind;
 use portcullis_proto::v1::{GetReportRequest, ReportKind};
 use portcullis_reports::kpi::{self, Comparison};
 use portcullis_reports::period::{MAX_TIMESTAMP, Period, format_time};
-use portcullis_reports::{agreement, analysts, fairness, forecast, transparency};
+use portcullis_reports::{agreement, analysts, fairness, forecast, shift, transparency};
 
 use crate::invalid::{self, InvalidField};
 
@@ -34,6 +34,8 @@ pub enum ReportRequest {
     Analysts(Period),
     /// The report on agreement with the port's existing process.
     Agreement(Period),
+    /// The shift report.
+    Shift(shift::Span),
 }
 
 /// Validates a request and applies the default period. Periods are clamped to end at `now`.
@@ -76,7 +78,7 @@ pub fn decode_report_request(request: GetReportRequest, now: Timestamp) -> Resul
         ReportKind::Unspecified => {
             return Err(InvalidField::new(
                 "kind",
-                "expected kpi, fairness, transparency, compliance, forecast, today, analysts or agreement",
+                "expected kpi, fairness, transparency, compliance, forecast, today, analysts, agreement or shift",
             ));
         }
         ReportKind::Kpi => {
@@ -99,6 +101,11 @@ pub fn decode_report_request(request: GetReportRequest, now: Timestamp) -> Resul
             ));
         }
         ReportKind::Today => ReportRequest::Today,
+        ReportKind::Shift => ReportRequest::Shift(match (request.since_ms, request.until_ms) {
+            (None, None) => shift::Span::Latest,
+            (None, Some(_)) => shift::Span::Until(period_or_last_days(1)?.until),
+            (Some(_), _) => shift::Span::Period(period_or_last_days(1)?),
+        }),
         ReportKind::Agreement => ReportRequest::Agreement(period_or_last_days(agreement::DEFAULT_DAYS)?),
         ReportKind::Analysts => ReportRequest::Analysts(period_or_last_days(analysts::DEFAULT_DAYS)?),
         ReportKind::Fairness => ReportRequest::Fairness(period_or_last_days(fairness::DEFAULT_DAYS)?),

@@ -14,7 +14,7 @@ use crate::write::{self, Cursor};
 
 /// Raise this when the schema, the terms, the encoding of an inspection or its fact row changes. An index of another format is
 /// rebuilt.
-const FORMAT: i32 = 14;
+const FORMAT: i32 = 15;
 const FILE: &str = "inspections.sqlite";
 /// An inspection has a little over 2 kB, so pages of 4 kB would stay half empty.
 const PAGE_BYTES: u32 = 8192;

@@ -2,8 +2,9 @@
 
 use std::cmp::Reverse;
 
+use jiff::tz::TimeZone;
 use portcullis_config::{CostsSection, NodeConfig};
-use portcullis_domain::access::Role::{self, Analyst, Auditor, Officer, SeniorOfficer};
+use portcullis_domain::access::Role::{self, Analyst, Auditor, Officer, Operator, SeniorOfficer};
 use portcullis_domain::id::{Digest, Timestamp};
 use portcullis_domain::ledger::Ledger;
 use portcullis_proto::v1 as pb;
@@ -11,7 +12,8 @@ use portcullis_proto::v1::report_service_server::ReportService;
 use portcullis_reports::document::Document;
 use portcullis_reports::kpi::{self, CostRates};
 use portcullis_reports::source::{Error, Source};
-use portcullis_reports::{agreement, analysts, compliance, fairness, forecast, today, transparency};
+use portcullis_reports::{agreement, analysts, compliance, fairness, forecast, shift, today, transparency};
+use portcullis_wire::reader::Reader;
 use portcullis_wire::report::encode_report;
 use portcullis_wire::report_request::{ReportRequest, decode_report_request};
 use portcullis_wire::{InvalidField, status};
@@ -24,6 +26,8 @@ use super::{GrpcServices, LedgerRead, RpcContext};
 /// Roles for reports that reveal random sampling rates, false negatives or risky routes, which could help to evade
 /// targeting.
 const CUSTOMS: &[Role] = &[Officer, SeniorOfficer, Analyst, Auditor];
+/// Roles that may see the shift report, which reveals nothing about targeting.
+const SHIFT_READERS: &[Role] = &[Operator, Officer, SeniorOfficer, Analyst, Auditor];
 /// Roles that may see the fairness report.
 const OVERSIGHT: &[Role] = &[SeniorOfficer, Analyst, Auditor];
 /// Roles that may see per-officer statistics.
@@ -46,6 +50,7 @@ impl ReportService for GrpcServices {
             pb::ReportKind::Kpi | pb::ReportKind::Forecast | pb::ReportKind::Today | pb::ReportKind::Agreement => {
                 Some(CUSTOMS)
             }
+            pb::ReportKind::Shift => Some(SHIFT_READERS),
             pb::ReportKind::Fairness => Some(OVERSIGHT),
             pb::ReportKind::Analysts => Some(SUPERVISORS),
             // The compliance report lists both role grants and targeting rules.
@@ -68,8 +73,9 @@ impl ReportService for GrpcServices {
         let now = self.core.now(&view.ledger);
         let request = decode_report_request(request, now).map_err(|invalid| status::invalid(&invalid))?;
         let (core, size) = (self.core.clone(), view.log_size);
+        let reader = self.core.reader(&rpc.caller);
         let computed = self.queries.index.report(size, move |source| {
-            compute(source, request, &view.ledger, &core.config, now, by_officer)
+            compute(source, request, &view.ledger, &core.config, now, &reader, by_officer)
         });
         let computed = timeout_at(deadline, computed).await.map_err(|_| {
             let message = "the report did not finish in time; choose a shorter period, or raise both the timeout of the \
@@ -98,6 +104,7 @@ fn compute(
     ledger: &Ledger,
     config: &NodeConfig,
     now: Timestamp,
+    reader: &Reader,
     by_officer: bool,
 ) -> Result<Document, Error> {
     match request {
@@ -122,6 +129,15 @@ fn compute(
         }
         ReportRequest::Analysts(period) => analysts::report(source, period),
         ReportRequest::Agreement(period) => agreement::report(source, period),
+        ReportRequest::Shift(span) => {
+            let settings = shift::Settings {
+                time_zone: TimeZone::get(&config.time_zone).unwrap_or(TimeZone::UTC),
+                shift_hours: config.shifts.hours,
+                start_hour: config.shifts.start_hour,
+                terminals: reader.terminals().cloned(),
+            };
+            shift::report(source, span, &settings, now)
+        }
         ReportRequest::Today => today::report(source, now),
         ReportRequest::Transparency(period) => transparency::report(source, period, now),
         ReportRequest::Compliance(period) => compliance::report(
@@ -141,8 +157,19 @@ fn compute(
                 examination_minutes: config.shifts.examination_minutes.into(),
                 utilisation: f64::from(config.shifts.utilisation_percent) / 100.0,
             },
+            &lane_cycles(ledger),
         ),
     }
+}
+
+/// Returns the cycles of the scheduled lanes, or of all lanes if the port schedules none.
+fn lane_cycles(ledger: &Ledger) -> Vec<forecast::LaneCycle> {
+    let has_scheduled = ledger.lanes().any(|(_, lane)| lane.spec.scheduled);
+    let lanes = ledger.lanes().filter(|(_, lane)| lane.spec.scheduled || !has_scheduled);
+    Vec::from_iter(lanes.map(|(id, lane)| forecast::LaneCycle {
+        terminal: lane.spec.terminal.clone(),
+        cycle_s: ledger.lane_cycle_s(id).unwrap_or(lane.spec.usual_pass_s),
+    }))
 }
 
 fn cost_rates(costs: &CostsSection) -> Option<CostRates> {

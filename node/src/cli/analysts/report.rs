@@ -53,6 +53,8 @@ pub struct ReportArgs {
 enum Kind {
     /// Throughput, waiting and release times, hit rate, misses, cost and data quality.
     Kpi = v1::ReportKind::Kpi as isize,
+    /// The current shift, or the last one for an hour after it ends: queue and scans by hour, missed deadlines, closures and lane rates.
+    Shift = v1::ReportKind::Shift as isize,
     /// Selection, false holds and delay by origin, trader size and goods; overrides by officer.
     Fairness = v1::ReportKind::Fairness as isize,
     /// A page for the public, with small groups suppressed.

@@ -4,8 +4,8 @@
 use portcullis_domain::codec::{Canonical, CodecError, Reader};
 
 use super::{
-    AnalystReading, Country, Defects, ExaminationSummary, Facts, MissedCheck, OfficerRuling, Revenue, SelectionSummary,
-    Timeline,
+    AnalystReading, Country, Defects, ExaminationSummary, Facts, LaneUse, MissedCheck, OfficerRuling, Pass, Revenue,
+    SelectionSummary, Timeline, Wait,
 };
 
 macro_rules! impl_canonical {
@@ -26,8 +26,11 @@ impl_canonical! {
     Facts {
         no, announced_at, terminal, source, stage, timeline, origin, dispatch, heading, defects, manifest_risk, selection,
         selected_by_risk, tier, sensors, rulings, examination, direction, call, image_readings, missed_checks, placeholder,
-        revenue, flagged_by_documents
+        revenue, flagged_by_documents, lane_use, lacks_readings
     }
+    LaneUse { selected, due_at, waits, first_window, called_at, live_passes, recorded_passes, served_at }
+    Wait { from, until }
+    Pass { lane, at, scanned_at }
     Revenue { subcategories, duty, fines }
     MissedCheck { lane, source, name }
     Timeline {

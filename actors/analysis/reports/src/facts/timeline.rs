@@ -6,6 +6,7 @@ use portcullis_domain::inspection::{Inspection, Stage};
 use portcullis_domain::policy::Tier;
 use portcullis_domain::rebuilding;
 
+use super::lane_use::{LaneStep, LaneUse};
 use super::{Facts, recommended_tier};
 
 /// The stage transition times of an inspection.
@@ -45,6 +46,7 @@ pub struct TrackedInspection {
     pub case: Inspection,
     /// The inspection's timeline.
     pub timeline: Timeline,
+    pub(super) lane_use: LaneUse,
     /// The system's recommendation at the time of each ruling.
     pub(super) recommendations: Vec<Option<Tier>>,
 }
@@ -110,6 +112,7 @@ impl TrackedInspection {
         Some(Self {
             case,
             timeline,
+            lane_use: LaneUse::default(),
             recommendations: Vec::new(),
         })
     }
@@ -121,6 +124,7 @@ impl TrackedInspection {
             recommendations: (facts.iter().flat_map(|facts| &facts.rulings))
                 .map(|ruling| ruling.proposed)
                 .collect(),
+            lane_use: facts.map(|facts| facts.lane_use).unwrap_or_default(),
             case,
         }
     }
@@ -145,7 +149,9 @@ impl TrackedInspection {
         let is_conclusion = matches!(leaf.event, Event::Concluded { .. } | Event::Observed { .. });
         let is_ruling = matches!(leaf.event, Event::Adjudicated { .. } | Event::Ruled { .. });
         let recommended = is_ruling.then(|| recommended_tier(&self.case)).flatten();
+        let lane_step = LaneStep::of(&leaf.event);
         rebuilding::apply_entry(&mut self.case, entry, leaf);
+        self.lane_use.advance(lane_step, previous_stage, &self.case, at);
         self.recommendations.resize(self.case.adjudications.len(), recommended);
         if is_conclusion {
             self.timeline.record_scans(&self.case);

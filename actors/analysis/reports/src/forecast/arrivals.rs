@@ -48,6 +48,7 @@ struct LeadTimeCounts {
 #[derive(Debug, Clone, Copy)]
 pub(super) struct ShiftForecast {
     pub(super) start: Timestamp,
+    pub(super) length_ms: u64,
     pub(super) announced: u64,
     /// The predicted arrivals. If the history is too short for a prediction interval, `Err` holds the number of past
     /// shifts on which the forecast error could be measured.
@@ -191,6 +192,7 @@ impl ArrivalCounts {
         let prediction = forecast(target).and_then(|(value, scale)| with_conformal_interval(value, scale, &errors));
         ShiftForecast {
             start: self.shifts.start(self.first_shift + target as u64),
+            length_ms: self.shifts.length_ms,
             announced: already_announced[target] as u64,
             arrivals: prediction.ok_or(errors.len()),
         }

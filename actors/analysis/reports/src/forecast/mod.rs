@@ -3,6 +3,7 @@
 
 mod arrivals;
 pub mod evaluation;
+mod lanes;
 mod sections;
 mod simulation;
 mod smoothing;
@@ -14,6 +15,8 @@ use portcullis_domain::detail;
 use portcullis_domain::id::Timestamp;
 
 use self::arrivals::{Arrival, ArrivalCounts, ShiftSchedule};
+pub use self::lanes::LaneCycle;
+use self::lanes::LaneDemand;
 pub use self::smoothing::{Prediction, forecast_next};
 use self::trends::{Rise, Trends};
 use crate::document::Document;
@@ -49,13 +52,10 @@ pub struct Settings {
     pub utilisation: f64,
 }
 
-/// Total lane and officer time spent on past arrivals.
+/// Total officer time spent on past arrivals.
 #[derive(Debug, Default)]
 struct Workload {
     containers: u64,
-    lane_minutes: f64,
-    /// Number of passes imported from scanner files, which record no duration.
-    untimed_passes: u64,
     officer_minutes: f64,
 }
 
@@ -101,11 +101,6 @@ impl Workload {
             return;
         }
         self.containers += 1;
-        self.lane_minutes += row.timeline.lane_ms as f64 / 60_000.0;
-        if row.timeline.passes == 0 && row.timeline.lane_ms == 0 && row.timeline.lane.is_some() {
-            self.untimed_passes += 1;
-            self.lane_minutes += 1.0;
-        }
         if row.timeline.stopped_at.is_some() {
             self.officer_minutes += settings.review_minutes;
         }
@@ -115,12 +110,18 @@ impl Workload {
     }
 }
 
-/// Builds the forecast as of the end of `history`, which must not be in the future.
+/// Builds the forecast as of the end of `history`, which must not be in the future. `lanes` gives the rate at which
+/// an additional lane of each terminal would work.
 ///
 /// # Errors
 /// Fails with [`Error::Request`] if the shift count, shift length or history length is invalid. Also fails if `source`
 /// cannot be read.
-pub fn report(source: &dyn Source, history: Period, settings: &Settings) -> Result<Document, Error> {
+pub fn report(
+    source: &dyn Source,
+    history: Period,
+    settings: &Settings,
+    lanes: &[LaneCycle],
+) -> Result<Document, Error> {
     settings.check(history)?;
     let ahead = match settings.shifts {
         0 => SHIFTS_DEFAULT,
@@ -128,6 +129,7 @@ pub fn report(source: &dyn Source, history: Period, settings: &Settings) -> Resu
     } as usize;
     let mut arrival_counts = ArrivalCounts::new(settings.shift_schedule(), history, ahead);
     let (mut workload, mut trends) = (Workload::default(), Trends::new(history.until));
+    let mut demand = LaneDemand::default();
     let query_period = Period {
         from: Timestamp(history.from.0.saturating_sub(ANNOUNCEMENT_LOOKBACK_MS)),
         until: history.until,
@@ -137,6 +139,7 @@ pub fn report(source: &dyn Source, history: Period, settings: &Settings) -> Resu
             return;
         }
         arrival_counts.add(Arrival::from_facts(row));
+        demand.add(row, history);
         if history.contains(row.timeline.ready_at) {
             workload.add(row, settings);
         }
@@ -145,6 +148,8 @@ pub fn report(source: &dyn Source, history: Period, settings: &Settings) -> Resu
         }
     })?;
     let forecasts: Vec<_> = (0..=ahead).map(|ahead| arrival_counts.forecast(ahead)).collect();
+    let needs =
+        Vec::from_iter((forecasts.iter()).map(|shift| demand.needs(shift, history.until, lanes, settings.utilisation)));
     let overall_find_rate = trends.overall;
     let (rises, test_count) = trends.significant_rises();
     let rises = with_match_counts(source, history.until, rises)?;
@@ -154,7 +159,7 @@ pub fn report(source: &dyn Source, history: Period, settings: &Settings) -> Resu
         [detail!("report-forecast-scope-note")],
         vec![
             sections::arrivals(&forecasts),
-            sections::resources(&forecasts, &workload, settings),
+            sections::resources(&forecasts, &needs, &workload, demand.passes_per_arrival(), settings),
             sections::rising_find_rates(&rises, overall_find_rate, test_count),
             sections::proposed_rules(&rises),
             sections::past_arrivals(arrival_counts.recent_shifts(settings.shift_schedule().per_week())),

@@ -1,11 +1,14 @@
 //! The tables of the forecast report.
 
+use std::collections::BTreeSet;
+
 use libm::{ceil, floor, round};
 use portcullis_domain::detail;
 use portcullis_domain::detail::{Detail, Value};
 use portcullis_domain::id::Timestamp;
 
 use super::arrivals::ShiftForecast;
+use super::lanes::{LaneNeeds, ShiftLanes};
 use super::smoothing::ERRORS_MIN;
 use super::trends::{FAMILYWISE_ERROR_RATE, FIND_DAYS_MIN, Rise, WINDOW_DAYS};
 use super::{Settings, Workload};
@@ -91,59 +94,91 @@ pub(super) fn arrivals(forecasts: &[ShiftForecast]) -> Section {
     }
 }
 
-pub(super) fn resources(forecasts: &[ShiftForecast], workload: &Workload, settings: &Settings) -> Section {
-    let percent = 100.0 * settings.utilisation;
-    let definition = |resource_time: Detail| {
-        detail!(
-            "report-resources-definition",
-            resource_time,
-            utilisation_percent = Value::fixed(percent, 0)
-        )
+/// Returns `quantity` of the likely needs, with its range.
+fn needs_cell(needs: Option<&LaneNeeds>, quantity: impl Fn(&ShiftLanes) -> f64) -> Cell {
+    let Some(LaneNeeds { likely, range }) = needs else {
+        return Cell::Empty;
     };
-    let columns = vec![
+    let value = quantity(likely);
+    Cell::Measure(Measure {
+        interval: (range.as_ref()).map(|[low, high]| (quantity(low).min(value), quantity(high).max(value))),
+        ..Measure::new(value, Unit::Number)
+    })
+}
+
+pub(super) fn resources(
+    forecasts: &[ShiftForecast],
+    needs: &[Option<LaneNeeds>],
+    workload: &Workload,
+    passes_per_arrival: f64,
+    settings: &Settings,
+) -> Section {
+    let percent = Value::fixed(100.0 * settings.utilisation, 0);
+    let mut columns = vec![
         Column::typed(
             "lanes",
             detail!("report-lanes"),
-            definition(detail!("report-value-lane-time")),
+            detail!(
+                "report-forecast-lanes-definition",
+                utilisation_percent = percent.clone()
+            ),
         ),
         Column::typed(
             "officers",
             detail!("report-officers"),
-            definition(detail!("report-value-officer-time")),
+            detail!("report-forecast-officers-definition", utilisation_percent = percent),
+        ),
+        Column::typed(
+            "scans",
+            detail!("report-scans"),
+            detail!("report-forecast-scans-definition"),
         ),
     ];
+    let mut terminals = BTreeSet::from_iter(needs.iter().flatten().flat_map(|shift| shift.likely.by_terminal.keys()));
+    if terminals.len() == 1 {
+        terminals.clear();
+    }
+    columns.extend(terminals.iter().map(|terminal| {
+        let title = detail!("report-forecast-terminal-lanes", terminal = terminal.as_str());
+        Column::typed(format!("lanes:{terminal}"), title, None)
+    }));
     let available_minutes = f64::from(settings.shift_hours) * 60.0 * settings.utilisation;
-    let minutes_per_arrival =
-        [workload.lane_minutes, workload.officer_minutes].map(|sum| sum / workload.containers.max(1) as f64);
-    let cell = |forecast: &ShiftForecast, minutes: f64| match workload.containers {
-        have if have < MIN_OBSERVATIONS => Cell::TooFew {
-            have,
-            need: MIN_OBSERVATIONS,
-        },
-        _ => scaled_forecast_cell(forecast, minutes / available_minutes, [ceil; 3]),
-    };
+    let officer_minutes = workload.officer_minutes / workload.containers.max(1) as f64;
     let mut notes = vec![detail!(
         "report-officer-time-note",
         review_minutes = Value::number(settings.review_minutes),
         examination_minutes = Value::number(settings.examination_minutes)
     )];
-    if workload.untimed_passes > 0 {
-        notes.push(detail!("report-untimed-passes-note"));
+    if needs.iter().flatten().any(|shift| shift.range.is_none()) {
+        notes.push(detail!("report-forecast-notified-only-note"));
     }
     if workload.containers >= MIN_OBSERVATIONS {
         notes.push(detail!(
             "report-workload-note",
             containers = workload.containers,
-            lane_minutes = Value::fixed(minutes_per_arrival[0], 2),
-            officer_minutes = Value::fixed(minutes_per_arrival[1], 2)
+            passes = Value::fixed(passes_per_arrival, 2),
+            officer_minutes = Value::fixed(officer_minutes, 2)
         ));
     }
-    let rows = forecasts.iter();
-    let rows = rows.map(|shift| {
-        shift_row(
-            shift.start,
-            minutes_per_arrival.map(|minutes| cell(shift, minutes)).to_vec(),
-        )
+    let rows = forecasts.iter().zip(needs).map(|(shift, needs)| {
+        let officers = match workload.containers {
+            have @ ..MIN_OBSERVATIONS => Cell::TooFew {
+                have,
+                need: MIN_OBSERVATIONS,
+            },
+            _ => scaled_forecast_cell(shift, officer_minutes / available_minutes, [ceil; 3]),
+        };
+        let mut cells = vec![
+            needs_cell(needs.as_ref(), |lanes| lanes.total().into()),
+            officers,
+            needs_cell(needs.as_ref(), |lanes| round(lanes.passes)),
+        ];
+        cells.extend(terminals.iter().map(|terminal| {
+            needs_cell(needs.as_ref(), |lanes| {
+                lanes.by_terminal.get(*terminal).map_or(0.0, |count| f64::from(*count))
+            })
+        }));
+        shift_row(shift.start, cells)
     });
     Section {
         rows: rows.collect(),

@@ -3,6 +3,7 @@
 use libm::{cos, exp, log, sqrt};
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::id::{InspectionNo, Timestamp};
+use portcullis_domain::inspection::Stage;
 use portcullis_domain::policy::Tier;
 use rand::{RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
@@ -170,6 +171,7 @@ pub(super) fn inspections(seed: u64, injected_share: f64) -> Vec<Facts> {
         let mut row = Facts {
             no: InspectionNo(no),
             announced_at,
+            stage: Stage::Departed,
             heading: Some(heading),
             origin: Country::new(origin),
             dispatch: Country::new(dispatch),
@@ -182,7 +184,7 @@ pub(super) fn inspections(seed: u64, injected_share: f64) -> Vec<Facts> {
             ..template.clone()
         };
         let timeline = &mut row.timeline;
-        (timeline.ready_at, timeline.lane_ms, timeline.seized) = (announced_at, 180_000, held && threat);
+        (timeline.ready_at, timeline.passes, timeline.seized) = (announced_at, 1, held && threat);
         timeline.stopped_at = held.then_some(announced_at);
         timeline.released_at = (!timeline.seized).then_some(announced_at);
         row

@@ -4,7 +4,7 @@ use portcullis_domain::inspection::Stage;
 use super::evaluation::{shift_accuracy, trend_detection};
 use super::simulation::{MONTH, START, inspections};
 use super::trends::fisher_p_value;
-use super::{Settings, forecast_next, report};
+use super::{LaneCycle, Settings, forecast_next, report};
 use crate::document::{Cell, Document, Row};
 use crate::facts::Facts;
 use crate::period::{DAY_MS, HOUR_MS, Period};
@@ -14,7 +14,11 @@ use crate::stats::Rate;
 fn forecast(rows: Vec<Facts>, history: Period) -> Document {
     let mut source = MemorySource::default();
     source.extend(rows);
-    report(&source, history, &Settings::default()).unwrap()
+    let lanes = [("north", 200), ("south", 90)].map(|(terminal, cycle_s)| LaneCycle {
+        terminal: terminal.parse().unwrap(),
+        cycle_s,
+    });
+    report(&source, history, &Settings::default(), &lanes).unwrap()
 }
 
 fn rows<'a>(document: &'a Document, section: &str) -> &'a [Row] {
@@ -50,11 +54,11 @@ fn announced_vessel_increases_arrivals_and_resources() {
     let (arrivals, resources) = (rows(&document, "arrivals"), rows(&document, "resources"));
     assert_eq!((arrivals.len(), arrivals[2].title.as_str()), (7, "2026-02-04 14:00"));
     assert_eq!(arrivals[2].cells[0], Cell::Count(899));
-    // 400 containers a day arrive by truck, each needing three lane minutes. A lane's capacity is 384 minutes per
-    // shift.
+    // 400 containers a day arrive by truck, and a lane is planned for 14.4 an hour. The vessel leaves seven hours.
     assert!((value(&arrivals[1].cells[1]) - 133.0).abs() <= 1.0, "{arrivals:?}");
     assert!((value(&arrivals[2].cells[1]) - 1032.0).abs() <= 1.0, "{arrivals:?}");
-    assert_eq!([1, 2].map(|shift| value(&resources[shift].cells[0])), [2.0, 9.0]);
+    assert_eq!(value(&resources[1].cells[0]), 2.0);
+    assert!((10.0..=11.0).contains(&value(&resources[2].cells[0])), "{resources:?}");
     assert!(value(&resources[2].cells[1]) > 5.0 * value(&resources[1].cells[1]));
 }
 
@@ -64,7 +68,50 @@ fn untimed_passes_count_towards_lane_demand() {
     for row in &mut facts {
         (row.timeline.lane, row.timeline.lane_ms, row.timeline.passes) = (Some(LaneId(3)), 0, 0);
     }
-    assert_eq!(value(&rows(&forecast(facts, MONTH), "resources")[1].cells[0]), 1.0);
+    assert_eq!(value(&rows(&forecast(facts, MONTH), "resources")[1].cells[0]), 2.0);
+}
+
+/// Returns 2,000 containers of terminal `south` that are selected for a scan.
+fn selected_vessel(announced_at: Timestamp, ready_at: Timestamp) -> Vec<Facts> {
+    Vec::from_iter((100_000..102_000).map(|no| {
+        let mut row = announced(no, announced_at, ready_at);
+        (row.terminal, row.lane_use.selected) = ("south".parse().unwrap(), true);
+        row
+    }))
+}
+
+#[test]
+fn selected_containers_count_in_full_whatever_share_was_scanned_before() {
+    let mut history = inspections(1, 0.0);
+    for row in history.iter_mut().filter(|row| !row.no.0.is_multiple_of(10)) {
+        row.timeline.passes = 0;
+    }
+    let south_lanes = |vessel: Vec<Facts>| {
+        let document = forecast([history.clone(), vessel].concat(), MONTH);
+        value(document.cell("resources", "2026-02-04T06:00Z", "lanes:south").unwrap())
+    };
+    // From 08:00 to 14:00, a lane that is planned for 32 an hour scans 192 containers.
+    let mut vessel = selected_vessel(Timestamp(MONTH.until.0 - HOUR_MS), MONTH.until.plus_millis(8 * HOUR_MS));
+    assert_eq!(south_lanes(vessel.clone()), 11.0);
+
+    let mut urgent = vessel.clone();
+    for row in &mut urgent[..1000] {
+        row.lane_use.due_at = Some(MONTH.until.plus_millis(10 * HOUR_MS));
+    }
+    let lanes = south_lanes(urgent);
+    assert!((16.0..=18.0).contains(&lanes), "1,000 in two hours: {lanes}");
+
+    vessel.iter_mut().for_each(|row| row.lane_use.selected = false);
+    assert_eq!(south_lanes(vessel), 2.0, "a tenth will be selected");
+}
+
+#[test]
+fn a_backlog_needs_lanes_in_the_current_shift_even_without_a_history() {
+    let now = START.plus_millis(8 * HOUR_MS);
+    let document = forecast(selected_vessel(START, START), Period::last_days(56, now));
+    let resources = rows(&document, "resources");
+    assert_eq!([0, 2].map(|column| value(&resources[0].cells[column])), [11.0, 2000.0]);
+    assert_eq!(resources[1].cells[0], Cell::Empty);
 }
 
 #[test]
@@ -77,7 +124,8 @@ fn short_history_reports_announcements_without_forecast() {
             rows(&document, "arrivals")[3].cells,
             [Cell::Count(count), too_few.clone()]
         );
-        assert_eq!(rows(&document, "resources")[3].cells, [too_few.clone(), too_few]);
+        let resources = &rows(&document, "resources")[3].cells;
+        assert_eq!((resources[0] != Cell::Empty, &resources[1]), (count > 0, &too_few));
     }
 }
 
@@ -88,7 +136,7 @@ fn rejects_excessive_horizon_or_history() {
             shifts,
             ..Settings::default()
         };
-        let result = report(&MemorySource::default(), Period::last_days(days, START), &settings);
+        let result = report(&MemorySource::default(), Period::last_days(days, START), &settings, &[]);
         result.err().map(|error| error.to_string()).unwrap_or_default()
     };
     assert!(error_for(22, 56).starts_with("shifts") && error_for(0, 732).starts_with("since_ms"));

@@ -1,7 +1,7 @@
 //! The KPI report: throughput, times, availability, hit rate, false holds, misses, cost and data quality.
 
 mod costs;
-mod lanes;
+pub(crate) mod lanes;
 mod misses;
 mod scanners;
 mod scope;

@@ -59,7 +59,7 @@ pub(super) fn body(report: &pb::Report, target: OutputTarget) -> Markup {
             @for (index, item) in report.sections.iter().enumerate() {
                 @let id = format!("report-{}", item.id);
                 @let title = heading(level + 1, &localize(&item.title, &item.title_facts));
-                @if target == OutputTarget::Console && index > 0 {
+                @if target == OutputTarget::Console && index > 0 && !item.id.starts_with("hours:") {
                     // The id goes on the content. A browser expands a `details` element when a link points inside it,
                     // but not when the link points to the element itself.
                     section.rule.folded { details { summary { (title) } div id=(id) { (content(item, target)) } } }

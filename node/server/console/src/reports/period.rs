@@ -68,6 +68,23 @@ pub(super) fn links(kind: pb::ReportKind, name: &str, draft: &FormDraft) -> Mark
     }
 }
 
+/// Returns the end of the shift that a link has asked for.
+pub(super) fn shift_end_ms(draft: &FormDraft) -> Result<Option<u64>, FormError> {
+    draft.parse_optional("before", |text| text.parse().ok(), || say!("report-period-unknown"))
+}
+
+/// Renders links to the shift before `report`, and to the latest one.
+pub(super) fn shift_links(kind: pb::ReportKind, report: &pb::Report) -> Markup {
+    html! {
+        @if kind == pb::ReportKind::Shift {
+            p.noprint {
+                a.btn href=(format!("/reports/shift?before={}", report.since_ms)) { (say!("report-previous-shift")) } " "
+                a.btn href="/reports/shift" { (say!("report-latest-shift")) }
+            }
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use jiff::civil::date;

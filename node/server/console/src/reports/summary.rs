@@ -19,6 +19,7 @@ pub(super) fn summary(report: &pb::Report) -> Markup {
     }
     let rendered = report.sections.iter().find_map(|table| match table.id.as_str() {
         "throughput" => Some(kpi(report)),
+        "terminals" if find_section(report, "closures").is_some() => Some(shift(table)),
         "disparities" => Some(fairness(report, table)),
         "arrivals" => Some(forecast(report, table)),
         "finds" => Some(transparency(report)),
@@ -109,6 +110,28 @@ fn fairness(report: &pb::Report, disparities: &pb::ReportSection) -> Markup {
     }
 }
 
+/// Shows the last row, which is the total or the only terminal.
+fn shift(terminals: &pb::ReportSection) -> Markup {
+    let figures = [
+        ("scans", "lanes"),
+        ("longest_queue", "terminals"),
+        ("waiting", "terminals"),
+        ("missed", "late"),
+        ("past_standard", "late"),
+        ("in_window", "terminals"),
+    ];
+    html! {
+        dl.key-figures {
+            @for (id, table) in figures {
+                @let column = terminals.columns.iter().find(|column| column.id == id);
+                @if let Some((column, value)) = column.zip(column_cells(terminals, id).last()) {
+                    (key_figure(&localize(&column.title, &column.title_facts).plain, Some(table), &render_cell(value)))
+                }
+            }
+        }
+    }
+}
+
 fn forecast(report: &pb::Report, arrivals: &pb::ReportSection) -> Markup {
     // The first row is the shift in progress.
     let Some(next_shift) = arrivals.rows.get(1) else {
@@ -121,7 +144,11 @@ fn forecast(report: &pb::Report, arrivals: &pb::ReportSection) -> Markup {
         (say!("report-officers-needed"), "resources", "officers"),
     ];
     let rising_count = find_section(report, "rising").map_or(0, |rising_table| rising_table.rows.len());
+    let lanes_now = find_section(report, "resources").and_then(|table| column_cells(table, "lanes").next());
     html! {
+        @if let Some(lanes) = lanes_now.filter(|cell| cell.content.is_some()) {
+            dl.key-figures { (key_figure(&say!("report-lanes-needed-now"), Some("resources"), &render_cell(lanes))) }
+        }
         p.m { (say!("report-next-shift", start = &next_shift.title)) }
         dl.key-figures {
             @for (label, table, id) in figures {

@@ -86,7 +86,11 @@ pub(super) fn lanes(tally: &Tally) -> Section {
                 detail!("report-availability-definition"),
             ),
             Column::typed("open_hours", detail!("report-hours-open"), None),
-            Column::typed("busy_hours", detail!("report-hours-in-passes"), None),
+            Column::typed(
+                "busy_hours",
+                detail!("report-hours-in-passes"),
+                detail!("report-hours-in-passes-definition"),
+            ),
             Column::typed(
                 "false_alarm_rate",
                 detail!("report-false-alarms"),
