@@ -43,6 +43,7 @@ mod isolation;
 mod jobs;
 mod kubernetes;
 mod lake;
+mod lane_calendar;
 mod languages;
 mod login;
 mod machines;

@@ -2,6 +2,7 @@
 
 use portcullis_proto::v1;
 
+use super::port_time::PortZone;
 use crate::cli::common::words;
 use crate::cli::integrators::scanner::{duty_label, fault_label};
 use crate::cli::json::to_json;
@@ -12,9 +13,13 @@ use crate::output::Output;
 
 pub(super) async fn ls(cluster: &Cluster, output: &mut Output, terminal: Option<String>) -> Result<Exit, Failure> {
     let lanes = list_lanes(cluster, terminal.unwrap_or_default()).await?;
+    let zone = match lanes.lanes.iter().any(|lane| lane.calendar.is_some()) && !output.is_json() {
+        true => PortZone::fetch(cluster).await?,
+        false => PortZone::named("UTC")?,
+    };
     output.print_document(
         || to_json("ListLanesResponse", &lanes),
-        |layout| render(&lanes.lanes, layout),
+        |layout| render(&lanes.lanes, &zone, layout),
     )?;
     Ok(Exit::Ok)
 }
@@ -41,7 +46,7 @@ const COLUMNS: [Column<'_>; 10] = [
     Column::extra("DEVICES"),
 ];
 
-fn render(lanes: &[v1::Lane], layout: Layout) -> String {
+fn render(lanes: &[v1::Lane], zone: &PortZone, layout: Layout) -> String {
     if lanes.is_empty() && !layout.is_csv() {
         return "No lanes found.".to_owned();
     }
@@ -75,11 +80,35 @@ fn render(lanes: &[v1::Lane], layout: Layout) -> String {
     });
     let table = layout.table(&COLUMNS, rows.collect());
     let duties = lanes.iter().flat_map(|lane| &lane.duties);
-    let notes = Vec::from_iter(duties.filter_map(|duty| duty_note(duty, layout)));
+    let mut notes = Vec::from_iter(lanes.iter().flat_map(|lane| work_notes(lane, zone)));
+    notes.extend(duties.filter_map(|duty| duty_note(duty, layout)));
     match layout.is_csv() || notes.is_empty() {
         true => table,
         false => format!("{}\n\n{}", table.trim_end(), layout.bullets(&notes)),
     }
+}
+
+/// Says why an open lane cannot take work, and when the lane next opens or closes.
+fn work_notes(lane: &v1::Lane, zone: &PortZone) -> impl Iterator<Item = String> {
+    let id = lane.definition.as_ref().map_or(0, |definition| definition.lane);
+    let obstacle = (!lane.obstacle.is_empty()).then(|| lane.obstacle.clone());
+    let next_change = lane.calendar.as_ref().and_then(|calendar| {
+        let at = calendar.next_change_at_ms?;
+        let is_closure = |period: &&v1::LanePeriod| !period.open && [period.from_ms, period.until_ms].contains(&at);
+        let closure = calendar
+            .periods
+            .iter()
+            .find(is_closure)
+            .filter(|period| !period.reason.is_empty());
+        let reason = closure
+            .map(|period| format!(" ({})", period.reason))
+            .unwrap_or_default();
+        Some(match lane.open {
+            true => format!("lane-{id} closes {}{reason}", zone.long(at)),
+            false => format!("lane-{id} is closed{reason}, and opens {}", zone.long(at)),
+        })
+    });
+    obstacle.into_iter().chain(next_change)
 }
 
 /// Describes a device that is optional or waived, or whose waiver awaits a second officer.
@@ -173,6 +202,9 @@ mod tests {
 LANE    STATE           SCANNING  NEXT  QUEUED  NODE    TERMINAL  TAKES      EPOCH  DEVICES
 lane-1  open, DRIFTING  insp-41   -          3  node-2  T1        scheduled     17  controller, radiation DRIFTING
 lane-9  closed          -         -          0  -       T1        any            0  north (radiation) NO GATEWAY";
-        assert_eq!(render(&lanes, Layout::unbounded()), expected);
+        assert_eq!(
+            render(&lanes, &PortZone::named("UTC").unwrap(), Layout::unbounded()),
+            expected
+        );
     }
 }

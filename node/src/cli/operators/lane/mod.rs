@@ -4,13 +4,19 @@
 //! |---|---|
 //! | `mod` | subcommand definitions; opening, closing and removing lanes |
 //! | `list` | `ls` |
+//! | `outlook` | `outlook` |
+//! | `calendar` | weekly hours, planned periods and the service standard |
+//! | `port_time` | times in the port's time zone |
 //! | `define` | `show`, `define`, `set-device` and `remove-device` |
 //! | `duty` | making devices optional or due, and waiving them |
 
 mod add;
+mod calendar;
 mod define;
 mod duty;
 mod list;
+mod outlook;
+mod port_time;
 
 use std::path::PathBuf;
 
@@ -36,6 +42,8 @@ pub enum LaneCommand {
         #[arg(long)]
         terminal: Option<String>,
     },
+    /// Show each terminal's next 24 hours: when the queue clears, which deadlines will be missed, and what helps most.
+    Outlook(outlook::OutlookArgs),
     /// Show lane definitions: a table on a terminal, else the TOML that `lane define` reads.
     Show {
         /// Lane IDs, such as 3; by default all lanes.
@@ -102,28 +110,16 @@ Example:
         #[command(flatten)]
         options: RequestOptions,
     },
-    /// Open a lane for containers.
-    Open {
-        /// Lane ID, such as 3.
-        lane: LaneId,
-        /// Reason, recorded in the log and shown next to the lane.
-        #[arg(long, default_value = "", hide_default_value = true)]
-        reason: String,
-        /// Request options.
-        #[command(flatten)]
-        options: RequestOptions,
-    },
-    /// Close a lane. A container that is already on it completes its scan.
-    Close {
-        /// Lane ID, such as 3.
-        lane: LaneId,
-        /// Reason, recorded in the log and shown next to the lane.
-        #[arg(long, default_value = "", hide_default_value = true)]
-        reason: String,
-        /// Request options.
-        #[command(flatten)]
-        options: RequestOptions,
-    },
+    /// Open a lane for containers, or plan an opening outside its hours.
+    Open(SwitchArgs),
+    /// Close a lane, or plan a closure. A container that is already on it completes its scan.
+    #[command(after_help = "\
+Example:
+  portcullis lane close 3 --from 14:00 --until 16:00 --reason \"new X-ray tube\"")]
+    Close(SwitchArgs),
+    /// Weekly hours and the service standard.
+    #[command(flatten)]
+    Calendar(calendar::CalendarCommand),
     /// Make a lane observe-only: it records and recommends, but sends no barrier orders and releases nothing.
     #[command(after_help = "\
 Example:
@@ -147,6 +143,22 @@ Example, in a demo with eight lanes:
     Replay(ReplayArgs),
 }
 
+/// `portcullis lane open` and `close`.
+#[derive(Debug, Clone, clap::Args)]
+pub struct SwitchArgs {
+    /// Lane ID, such as 3.
+    lane: LaneId,
+    /// Reason, recorded in the log and shown next to the lane.
+    #[arg(long, default_value = "", hide_default_value = true)]
+    reason: String,
+    /// The period, for a change that ends by itself.
+    #[command(flatten)]
+    period: calendar::PeriodArgs,
+    /// Request options.
+    #[command(flatten)]
+    options: RequestOptions,
+}
+
 /// `portcullis lane observe` and `enforce`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct ModeArgs {
@@ -163,6 +175,7 @@ pub struct ModeArgs {
 pub(crate) async fn run(cluster: &Cluster, output: &mut Output, command: LaneCommand) -> Result<Exit, Failure> {
     match command {
         LaneCommand::Ls { terminal } => list::ls(cluster, output, terminal).await,
+        LaneCommand::Outlook(args) => outlook::run(cluster, output, args).await,
         LaneCommand::Show { lanes, toml } => define::show(cluster, output, &lanes, toml).await,
         LaneCommand::Define { file, options } => define::define(cluster, output, &file, &options).await,
         LaneCommand::Remove { lane, options } => remove(cluster, output, lane, &options).await,
@@ -177,10 +190,9 @@ pub(crate) async fn run(cluster: &Cluster, output: &mut Output, command: LaneCom
         LaneCommand::RemoveDevice { lane, device, options } => {
             define::remove_device(cluster, output, lane, &device, &options).await
         }
-        LaneCommand::Open { lane, reason, options } => set_open(cluster, output, lane, (true, reason), &options).await,
-        LaneCommand::Close { lane, reason, options } => {
-            set_open(cluster, output, lane, (false, reason), &options).await
-        }
+        LaneCommand::Open(args) => set_open(cluster, output, args, true).await,
+        LaneCommand::Close(args) => set_open(cluster, output, args, false).await,
+        LaneCommand::Calendar(command) => calendar::run(cluster, output, command).await,
         LaneCommand::Observe(args) => set_mode(cluster, output, args, true).await,
         LaneCommand::Enforce(args) => set_mode(cluster, output, args, false).await,
         LaneCommand::Duty(command) => duty::run(cluster, output, command).await,
@@ -188,13 +200,11 @@ pub(crate) async fn run(cluster: &Cluster, output: &mut Output, command: LaneCom
     }
 }
 
-async fn set_open(
-    cluster: &Cluster,
-    output: &mut Output,
-    lane: LaneId,
-    (open, reason): (bool, String),
-    options: &RequestOptions,
-) -> Result<Exit, Failure> {
+async fn set_open(cluster: &Cluster, output: &mut Output, args: SwitchArgs, open: bool) -> Result<Exit, Failure> {
+    let (lane, reason, options) = (args.lane, args.reason, &args.options);
+    if let Some(period) = args.period.resolve(cluster).await? {
+        return calendar::plan(cluster, output, (lane, period), (open, reason), options).await;
+    }
     let context = build_context(options, None)?;
     let (encoded_context, lane_id) = (to_proto_context(&context), lane.0);
     let applied = if open {
@@ -212,7 +222,7 @@ async fn set_open(
         };
         cluster.call(&request).await?.applied
     };
-    let state = if open { "open" } else { "closed" };
+    let state = calendar::state_label(open);
     let extra_fields = json!({ "lane": lane.0, "open": open });
     print_receipt(output, applied, &context, extra_fields, &format!("{lane} is {state}"))
 }
