@@ -40,6 +40,9 @@ pub(crate) enum Column {
     VesselAndVoyage,
     Eta,
     Etd,
+    Priority,
+    /// An appointment, or another time by which the container must leave.
+    Deadline,
     Direction,
     LoadingPort,
     DischargePort,
@@ -64,7 +67,7 @@ pub(crate) struct ColumnMeaning {
 }
 
 /// Each column, its term in the vocabulary's group `column`, and its name in mappings.
-const NAMES: [(Column, &str, &str); 35] = [
+const NAMES: [(Column, &str, &str); 37] = [
     (Column::Container, "container", "container"),
     (Column::SizeType, "size-type", "size type"),
     (Column::Status, "status", "full/empty"),
@@ -92,6 +95,8 @@ const NAMES: [(Column, &str, &str); 35] = [
     (Column::VesselAndVoyage, "vessel-and-voyage", "vessel/voyage"),
     (Column::Eta, "eta", "ETA"),
     (Column::Etd, "etd", "ETD"),
+    (Column::Priority, "priority", "priority"),
+    (Column::Deadline, "deadline", "deadline"),
     (Column::Direction, "direction", "direction"),
     (Column::LoadingPort, "loading-port", "port of loading"),
     (Column::DischargePort, "discharge-port", "port of discharge"),
@@ -222,6 +227,8 @@ impl Column {
                 | SizeType
                 | Status
                 | Packages
+                | Self::Priority
+                | Self::Deadline
                 | Party(_)
                 | Address(_)
                 | Country(_)

@@ -10,6 +10,7 @@ mod bill_mass;
 mod goods;
 mod parties;
 mod routing;
+mod urgency;
 
 use std::collections::BTreeMap;
 
@@ -27,6 +28,7 @@ use portcullis_domain::routing::{BILLS_MAX, Direction, VesselCall};
 
 use self::bill_mass::BillMasses;
 pub(super) use self::bill_mass::resolve_bill_masses;
+pub use self::urgency::ListedUrgency;
 use super::columns::{Column, ColumnMeaning, parse_mass_unit};
 use super::mass_columns::MassColumns;
 use super::masses::CargoMasses;
@@ -35,7 +37,7 @@ use super::{ListError, references};
 use crate::decimal::DecimalMark;
 use crate::declaration::DeclaredContainer;
 use crate::identifiers::Identifiers;
-use crate::table::{excerpt, normalize_code};
+use crate::table::{dates, excerpt, normalize_code};
 use crate::unread::{Relevance, UsageTracker, is_phrase};
 use crate::{country, multi_value};
 
@@ -81,6 +83,7 @@ pub(super) struct ManifestDraft {
     /// Goods descriptions found in a "Total" row. Such text is screened as a party name but not as goods, so it stays
     /// unread.
     pub(super) unread_goods: Vec<CellPosition>,
+    pub(super) urgency: ListedUrgency,
     manifest: Manifest,
     findings: Vec<Finding>,
     /// Reasons, other than unread cells, for an officer to read the original.
@@ -173,6 +176,7 @@ impl ManifestDraft {
         let max_ignorable_words = match field.meaning.column {
             Column::LoadingPort | Column::DischargePort => 2,
             Column::Status | Column::SizeType | Column::Direction | Column::Eta | Column::Etd | Column::Imo => 1,
+            Column::Priority | Column::Deadline => 1,
             _ => 0,
         };
         if value.is_some() || count_long_words(field.text) <= max_ignorable_words {
@@ -197,6 +201,18 @@ impl ManifestDraft {
             }
         }
         Some((value?, field.position))
+    }
+
+    /// Parses a date with an optional time, in UTC unless it has an offset.
+    fn parse_time(&mut self, field: &Field<'_>, notation: Notation) -> Option<(Timestamp, CellPosition)> {
+        let (time, expected) = match [true, false].map(|order| dates::parse(field.text, order)) {
+            [Some(dmy), Some(mdy)] if dmy != mdy => (
+                notation.day_first.map(|day_first| if day_first { dmy } else { mdy }),
+                detail!("document-expected-date-order"),
+            ),
+            [dmy, mdy] => (dmy.or(mdy), detail!("document-expected-date")),
+        };
+        self.parse_cell(Some(field), || expected, |_| time)
     }
 
     /// Adds a row, or the fields of a title block.
@@ -226,6 +242,7 @@ impl ManifestDraft {
         self.add_goods(fields, is_wrapped_text || source == FieldSource::Title, notation)?;
         self.add_equipment(fields);
         self.add_routing(fields, notation);
+        self.add_urgency(fields, notation);
         let names_above = std::mem::take(&mut self.names_above);
         self.add_parties(fields, if is_wrapped_text { &names_above } else { &[] });
         if source == FieldSource::Title {

@@ -33,6 +33,7 @@ use portcullis_domain::manifest::{Document, FINDINGS_MAX};
 use thiserror::Error;
 
 use self::columns::{Column, ColumnMeaning, column_letters};
+pub use self::draft::ListedUrgency;
 use self::draft::{CellPosition, Notation};
 use self::layout::Header;
 pub use self::mapping::{Mapping, MappingError, header_key};
@@ -87,6 +88,8 @@ pub struct ListEntry {
     pub line: u64,
     /// The parsed container, or the cell's text if it is not a valid container number.
     pub container: Result<DeclaredContainer, String>,
+    /// Its priority and deadline, if the list has such columns.
+    pub urgency: ListedUrgency,
 }
 
 /// An error that rejects the whole list.
@@ -264,6 +267,11 @@ pub fn read_with_mapping(
     };
     let rows = reader.entries.into_iter().map(|entry| ListEntry {
         line: entry.line,
+        urgency: entry
+            .container
+            .as_ref()
+            .map(|(.., draft)| draft.urgency)
+            .unwrap_or_default(),
         container: entry.container.map(|(equipment, reference, draft)| {
             let reference = reference.map(Into::into);
             draft.finish(
@@ -298,7 +306,7 @@ fn infer_notation(sheets: &[Sheet], headers: &[Vec<Header>], locale: Locale) -> 
         for (header, end) in headers.iter().zip(table_ends) {
             for (line, row) in &sheet.rows[header.rows.end..end] {
                 for (text, (name, meaning)) in row.iter().map(values::trimmed).zip(&header.columns) {
-                    if matches!(meaning.column, Column::Eta | Column::Etd) {
+                    if matches!(meaning.column, Column::Eta | Column::Etd | Column::Deadline) {
                         date_orders.extend(dates::infer_day_first(text));
                     } else if meaning.column.is_mass() {
                         let number = values::split_unit(text).0;

@@ -3,6 +3,7 @@ mod languages;
 mod layouts;
 mod publishers;
 mod references;
+mod urgency;
 
 use portcullis_domain::document::DocumentKind;
 use portcullis_domain::manifest::Manifest;

@@ -50,10 +50,25 @@ pub fn to_iso_time(text: &str, day_first: bool) -> Option<String> {
     } else {
         "%FT%R"
     };
-    let has_zone = ["+", "-", "z", "utc", "gmt"]
+    Some(format!(
+        "{}{}",
+        at.strftime(format),
+        if has_zone(&text) { "Z" } else { "" }
+    ))
+}
+
+/// Returns whether a date is followed by hours and minutes.
+pub(crate) fn has_time_of_day(text: &str) -> bool {
+    normalize(text).is_some_and(|text| text.contains(':'))
+}
+
+/// Returns whether a time of day is followed by a UTC offset.
+pub(crate) fn has_zone(text: &str) -> bool {
+    let text = normalize(text).unwrap_or_default();
+    let after_hours = text.split_once(':').map_or("", |(_, rest)| rest);
+    ["+", "-", "z", "utc", "gmt"]
         .iter()
-        .any(|zone| after_minutes.contains(zone));
-    Some(format!("{}{}", at.strftime(format), if has_zone { "Z" } else { "" }))
+        .any(|zone| after_hours.contains(zone))
 }
 
 /// Converts to lower case and ASCII digits, and `10h30` to `10:30`.

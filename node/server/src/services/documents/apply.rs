@@ -305,7 +305,7 @@ impl ApplyAttempt<'_> {
         } = *self.submission;
         for (field, differs) in [
             ("ready_at_ms", ready_at.is_some_and(|at| at != case.ready_at)),
-            ("due_at_ms", due_at.is_some() && due_at != case.due_at),
+            ("due_at_ms", due_at.is_some() && due_at != case.stated_due_at()),
             ("priority", priority != 0 && priority != case.priority),
         ] {
             if differs && result.unchanged_fields.iter().all(|known| known != field) {

@@ -148,7 +148,7 @@ pub(super) fn read(submission: &Submission, port: &PortContext<'_>) -> Result<Do
     }
     let mut document = match format {
         Format::Edifact => super::interchange::read(submission, port)?,
-        Format::List => super::list::read_container_list(submission, port.locale)?,
+        Format::List => super::list::read_container_list(submission, port)?,
         Format::Structured => super::structured::read(submission, port)?,
         _ => read_wco(submission)?,
     };

@@ -7,7 +7,6 @@ use portcullis_domain::routing::{BILLS_MAX, NAME_MAX, search_key};
 use super::{Field, ManifestDraft, Notation, fields_in, set_once};
 use crate::container_list::columns::Column;
 use crate::container_list::values::{self, count_long_words, one_line, truncate};
-use crate::table::dates;
 use crate::unread::Relevance;
 use crate::vocabulary;
 
@@ -90,14 +89,7 @@ impl ManifestDraft {
                     has_imo |= is_number;
                 }
                 Column::Eta | Column::Etd => {
-                    let (time, expected) = match [true, false].map(|order| dates::parse(field.text, order)) {
-                        [Some(dmy), Some(mdy)] if dmy != mdy => (
-                            notation.day_first.map(|day_first| if day_first { dmy } else { mdy }),
-                            detail!("document-expected-date-order"),
-                        ),
-                        [dmy, mdy] => (dmy.or(mdy), detail!("document-expected-date")),
-                    };
-                    let time = self.parse_cell(Some(field), || expected, |_| time);
+                    let time = self.parse_time(field, notation);
                     set_once(
                         &mut self.usage,
                         &mut self.eta_and_etd[usize::from(column == Column::Etd)],
