@@ -8,6 +8,7 @@ use portcullis_config::policy_to_toml;
 use portcullis_domain::policy::{Policy, SelectionPolicy};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::container_instruction::{Action, WayOut};
+use portcullis_proto::v1::inspection_service_client::InspectionServiceClient;
 use portcullis_proto::v1::terminal_service_client::TerminalServiceClient;
 use tokio::time::timeout;
 use tonic::transport::Channel;
@@ -22,6 +23,8 @@ const LEAVING: &str = "CBHU6192031";
 const UNTOUCHED: &str = "MSCU1234566";
 const FOREIGN: &str = "TEMU3412100";
 const EXERCISE: &str = "TGHU1234567";
+const HOUR_MS: u64 = 3_600_000;
+const YEAR_2090_MS: u64 = 3_786_912_000_000;
 
 type Client = TerminalServiceClient<Channel>;
 
@@ -111,13 +114,17 @@ async fn launch() -> TestSeaport {
 }
 
 /// Connects as the terminal system. The window is small, so that a stream that is not read soon stalls.
-async fn connect(port: &TestSeaport, node: usize) -> Client {
+async fn open_channel(port: &TestSeaport, node: usize) -> Channel {
     let Ok(Credentials::Certificate(identity)) = Credentials::read(Path::new(&port.path("system-tos-1.pem"))) else {
         panic!("the terminal system has no certificate");
     };
     let endpoint = portcullis_client::channel::endpoint(&port.addresses[node]).unwrap();
     let endpoint = endpoint.http2_adaptive_window(false).initial_stream_window_size(2048);
-    let client = Client::new(connect_as(&endpoint, identity).await.unwrap());
+    connect_as(&endpoint, identity).await.unwrap()
+}
+
+async fn connect(port: &TestSeaport, node: usize) -> Client {
+    let client = Client::new(open_channel(port, node).await);
     eventually("the node knows the grant", async || {
         get(&mut client.clone(), HELD)
             .await
@@ -279,6 +286,104 @@ async fn a_gate_that_asks_never_releases_a_newly_listed_container_and_knows_the_
         .await;
         assert_eq!(get(&mut client, MOVED).await.unwrap().action(), expected, "{content}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: access"]
+async fn a_terminal_plans_amends_and_withdraws_only_its_own_containers() {
+    let port = launch().await;
+    port.grant("person/ben", "analyst", &[]).await;
+    let rule = "rule add reefers container.size_type.contains('R') --priority 5 --due-within 3h --reason perishable";
+    run_as(&port, "person-ben", rule).await;
+    run_as(
+        &port,
+        "person-ana",
+        &format!("announce --equipment {FOREIGN} --terminal T2"),
+    )
+    .await;
+    let mut client = connect(&port, 1).await;
+    // Without goods the containers wait for their manifests.
+    let reefer = pb::AnnounceContainerRequest {
+        size_type: "45R1".to_owned(),
+        vessel_name: "Nordic Star".to_owned(),
+        voyage: "042W".to_owned(),
+        priority: 2,
+        ready_at_ms: Some(YEAR_2090_MS),
+        goods: Vec::new(),
+        ..announcement(HELD)
+    };
+    client.announce_container(reefer).await.unwrap();
+    let case = stored_case(&port, HELD).await;
+    assert_eq!((case.priority, case.due_at_ms), (5, Some(YEAR_2090_MS + 3 * HOUR_MS)));
+    assert_eq!(case.visit.unwrap().routing.unwrap().inbound.unwrap().voyage, "042W");
+
+    let amendment = |request_id: &str, container: &str| pb::AmendContainerRequest {
+        context: context(request_id),
+        equipment_id: container.to_owned(),
+        ready_at_ms: Some(YEAR_2090_MS + 5 * HOUR_MS),
+        priority: Some(1),
+        ..Default::default()
+    };
+    for (request_id, changed) in [("late", true), ("late", true), ("again", false)] {
+        let amended = client
+            .amend_container(amendment(request_id, HELD))
+            .await
+            .unwrap()
+            .into_inner();
+        assert_eq!((amended.inspection, amended.changed), (case.number, changed));
+    }
+    let case = stored_case(&port, HELD).await;
+    assert_eq!((case.priority, case.due_at_ms), (1, Some(YEAR_2090_MS + 8 * HOUR_MS)));
+
+    let withdrawal = |container: &str| pb::WithdrawContainerRequest {
+        context: context(&format!("withdraw-{container}")),
+        equipment_id: container.to_owned(),
+        reason: "rolled".to_owned(),
+    };
+    let to_other_terminal = pb::AmendContainerRequest {
+        terminal: Some("T2".to_owned()),
+        ..amendment("away", HELD)
+    };
+    let refusals = [
+        client.amend_container(to_other_terminal).await.map(drop),
+        client.amend_container(amendment("foreign", FOREIGN)).await.map(drop),
+        client.withdraw_container(withdrawal(FOREIGN)).await.map(drop),
+    ];
+    assert_eq!(
+        refusals.map(|result| result.unwrap_err().code()),
+        [Code::PermissionDenied, Code::NotFound, Code::NotFound]
+    );
+    client.withdraw_container(withdrawal(HELD)).await.unwrap();
+    assert_eq!(get(&mut client, HELD).await.unwrap().action(), Action::VisitEnded);
+
+    let list = pb::SendDocumentRequest {
+        context: context("appointments"),
+        content: format!("Container,Priority,Appointment\n{MOVED},9,2090-01-01 03:00\n{LEAVING},,2001-01-01\n").into(),
+        terminal: "T1".to_owned(),
+    };
+    assert_eq!(client.send_document(list).await.unwrap().into_inner().refused, 0);
+    let (booked, past) = (stored_case(&port, MOVED).await, stored_case(&port, LEAVING).await);
+    assert_eq!(
+        (booked.priority, booked.due_at_ms),
+        (9, Some(YEAR_2090_MS + 3 * HOUR_MS))
+    );
+    assert!(past.due_at_ms.is_none() && past.findings.iter().any(|finding| finding.field == "deadline"));
+}
+
+async fn stored_case(port: &TestSeaport, container: &str) -> pb::Inspection {
+    let request = pb::GetInspectionRequest {
+        target: Some(pb::get_inspection_request::Target::EquipmentId(container.to_owned())),
+        consistency: pb::Consistency::Lease.into(),
+        ..Default::default()
+    };
+    let mut client = InspectionServiceClient::new(open_channel(port, 0).await);
+    client
+        .get_inspection(request)
+        .await
+        .unwrap()
+        .into_inner()
+        .inspection
+        .unwrap()
 }
 
 /// Takes a container from its document to its exit.

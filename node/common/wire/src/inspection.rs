@@ -165,6 +165,9 @@ pub fn encode_inspection_for(
         ready_at_ms: inspection.ready_at.0,
         due_at_ms: inspection.due_at.map(|at| at.0),
         priority: u32::from(inspection.priority),
+        call_up_from_ms: inspection.call_up_window().map(|window| window.from.0),
+        call_up_until_ms: inspection.call_up_window().map(|window| window.until.0),
+        missed_call_ups: crate::terminal::pending_missed_call_ups(inspection),
         manifest: full.then(|| encode_manifest(&inspection.manifest, false)),
         findings: inspection
             .findings

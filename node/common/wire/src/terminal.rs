@@ -43,6 +43,7 @@ pub fn encode_container_instruction(
         Some(WayOut::Any) => container_instruction::WayOut::Any,
         Some(WayOut::Sea) => container_instruction::WayOut::Sea,
     };
+    let window = case.call_up_window().filter(|_| action == Action::Wait);
     Some(pb::ContainerInstruction {
         equipment_id: case.equipment.to_string(),
         action: action.into(),
@@ -51,7 +52,20 @@ pub fn encode_container_instruction(
         inspection: case.no.0,
         permitted_move_to: unused_permit.map_or_else(String::new, |permit| permit.destination.to_string()),
         way_out: way_out.into(),
+        call_up_window: window.map(|window| container_instruction::CallUpWindow {
+            from_ms: window.from.0,
+            until_ms: window.until.0,
+        }),
+        missed_call_ups: pending_missed_call_ups(case),
     })
+}
+
+/// Returns the call-ups that a container has missed, or 0 once it no longer waits for its scan.
+pub(crate) fn pending_missed_call_ups(case: &Inspection) -> u32 {
+    match case.is_waiting() || matches!(case.stage, Stage::Assigned { .. }) {
+        true => case.missed_call_ups(),
+        false => 0,
+    }
 }
 
 /// Encodes a container without an open visit at the caller's terminals. `ended` is its last visit there, if any.
@@ -88,6 +102,17 @@ pub fn decode_announce_container(
         ("consignee", pb::PartyRole::Consignee, request.consignee),
     ];
     parties.retain(|(_, _, name)| !name.is_empty());
+    let call = pb::VesselCall {
+        vessel_id: request.vessel_id,
+        vessel_name: request.vessel_name,
+        voyage: request.voyage,
+        ..Default::default()
+    };
+    let call = (call != pb::VesselCall::default()).then_some(call);
+    let (direction, inbound, outbound) = match request.is_export {
+        true => (pb::Direction::Export, None, call),
+        false => (pb::Direction::Unspecified, call, None),
+    };
     let manifest = pb::Manifest {
         goods: Vec::from_iter(
             request
@@ -113,6 +138,9 @@ pub fn decode_announce_container(
             ..Default::default()
         })),
         routing: Some(pb::Routing {
+            direction: direction.into(),
+            inbound,
+            outbound,
             bills: Vec::from_iter(
                 request
                     .bills
@@ -130,12 +158,20 @@ pub fn decode_announce_container(
             terminal: request.terminal,
             ready_at_ms: request.ready_at_ms,
             due_at_ms: request.due_at_ms,
+            priority: request.priority,
             manifest: Some(manifest),
             ..Default::default()
         }),
     };
     crate::write::decode_announce(general, salt).map_err(|mut invalid| {
-        for nesting in ["announcement.", "manifest.", "routing.", ".number"] {
+        for nesting in [
+            "announcement.",
+            "manifest.",
+            "routing.",
+            "inbound.",
+            "outbound.",
+            ".number",
+        ] {
             invalid.field = invalid.field.replace(nesting, "");
         }
         for (index, (field, ..)) in parties.iter().enumerate() {
@@ -143,6 +179,28 @@ pub fn decode_announce_container(
         }
         invalid
     })
+}
+
+/// Translates an amendment to a request of `InspectionService`.
+pub fn general_amendment(request: pb::AmendContainerRequest) -> pb::AmendAnnouncementRequest {
+    pb::AmendAnnouncementRequest {
+        context: request.context.map(general_context),
+        equipment_id: request.equipment_id,
+        terminal: request.terminal,
+        ready_at_ms: request.ready_at_ms,
+        due_at_ms: request.due_at_ms,
+        priority: request.priority,
+        ..Default::default()
+    }
+}
+
+/// Translates a withdrawal to a request of `InspectionService`.
+pub fn general_withdrawal(request: pb::WithdrawContainerRequest) -> pb::WithdrawAnnouncementRequest {
+    pb::WithdrawAnnouncementRequest {
+        context: request.context.map(general_context),
+        equipment_id: request.equipment_id,
+        reason: request.reason,
+    }
 }
 
 /// Translates a document to a request of `DocumentService`.

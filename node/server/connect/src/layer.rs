@@ -22,6 +22,7 @@ use crate::node::Node;
 use crate::{blocking, events, json, methods, openapi, origin, response, streaming, unary};
 
 const OPENAPI_PATH: &str = "/openapi.json";
+const TERMINAL_OPENAPI_PATH: &str = "/openapi/terminal.json";
 /// The fraction of the call's timeout after which this layer gives up. It must time out before the server does, because
 /// the server's timeout produces a gRPC response, which an HTTP client would mistake for an empty success.
 const TIMEOUT_FRACTION: f64 = 0.95;
@@ -69,7 +70,8 @@ impl<S: Services> Service<Request<Body>> for Connect<S> {
         let path = request.uri().path();
         let is_grpc = |kind: &HeaderValue| kind.as_bytes().starts_with(b"application/grpc");
         let is_http_api = !request.headers().get(CONTENT_TYPE).is_some_and(is_grpc)
-            && (path.starts_with("/portcullis.") || path == events::PATH || path == OPENAPI_PATH);
+            && (path.starts_with("/portcullis.")
+                || [events::PATH, OPENAPI_PATH, TERMINAL_OPENAPI_PATH].contains(&path));
         if !is_http_api {
             return Either::Left(self.services.call(request));
         }
@@ -89,6 +91,8 @@ async fn respond(
 ) -> Result<Response<Body>, Status> {
     static DESCRIPTOR_POOL_INIT: Once = Once::new();
     static OPENAPI_DOCUMENT: LazyLock<Bytes> = LazyLock::new(|| format!("{:#}\n", openapi::document()).into());
+    static TERMINAL_DOCUMENT: LazyLock<Bytes> =
+        LazyLock::new(|| format!("{:#}\n", openapi::terminal_document()).into());
 
     let (request, body) = request.into_parts();
     origin::check(&request, node.is_encrypted(&request))?;
@@ -109,8 +113,11 @@ async fn respond(
         Status::deadline_exceeded(description)
     };
     match request.uri.path() {
-        OPENAPI_PATH | events::PATH if request.method != Method::GET => Ok(method_not_allowed("GET", "use GET")),
+        OPENAPI_PATH | TERMINAL_OPENAPI_PATH | events::PATH if request.method != Method::GET => {
+            Ok(method_not_allowed("GET", "use GET"))
+        }
         OPENAPI_PATH => Ok(response::json(blocking::run(true, || OPENAPI_DOCUMENT.clone()))),
+        TERMINAL_OPENAPI_PATH => Ok(response::json(blocking::run(true, || TERMINAL_DOCUMENT.clone()))),
         events::PATH => {
             let subscriber = events::Subscriber::new(node, &request);
             let opened = activity

@@ -17,12 +17,41 @@ const API_DESCRIPTION: &str = "The unary methods of the gRPC API as JSON over HT
     bytes are base64. Requests may also use numbers, the snake_case names of the .proto files, and null for an absent field; \
     unknown fields are refused. A write is idempotent: retry it with the same context and body. Later releases add \
     fields and enum values to responses, so clients must accept unknown ones.";
+const TERMINAL_SERVICE: &str = "portcullis.v1.TerminalService";
+const TERMINAL_DESCRIPTION: &str = "With TLS, present the system's client certificate with every call. WatchInstructions is a \
+    stream, and needs a gRPC or Connect client.";
 
+/// Describes the whole API.
 pub(crate) fn document() -> Value {
     let mut schemas = Schemas::new();
+    let watch = watch_operation(&mut schemas);
+    let mut document = describe_methods(schemas, |_| true);
+    document["paths"][events::PATH] = json!({ "get": watch });
+    document["security"] = json!([{ "certificate": [] }, { "session": [] }, {}]);
+    document["components"]["securitySchemes"] = json!({
+        "certificate": { "type": "mutualTLS", "description": "The certificate of a system or person." },
+        "session": { "type": "http", "scheme": "bearer", "description": "The secret of a person's session." },
+    });
+    document
+}
+
+/// Describes `TerminalService` alone. It has no security scheme, because openapi-generator rejects `mutualTLS`.
+pub(crate) fn terminal_document() -> Value {
+    let mut document = describe_methods(Schemas::new(), |method| {
+        method.parent_service().full_name() == TERMINAL_SERVICE
+    });
+    document["info"]["title"] = json!("Portcullis terminal service");
+    document["info"]["description"] = json!(format!("{API_DESCRIPTION} {TERMINAL_DESCRIPTION}"));
+    document
+}
+
+fn describe_methods(mut schemas: Schemas, is_included: fn(&MethodDescriptor) -> bool) -> Value {
     let mut paths = Map::new();
     let mut tags = Vec::new();
-    for method in methods::all().iter().filter(|method| methods::is_unary(method)) {
+    for method in methods::all()
+        .iter()
+        .filter(|method| methods::is_unary(method) && is_included(method))
+    {
         let service = method.parent_service();
         let description = schemas.comment(&service.parent_file(), service.path());
         tags.push(json!({ "name": service.name(), "description": description }));
@@ -32,21 +61,15 @@ pub(crate) fn document() -> Value {
         );
     }
     tags.dedup();
-    paths.insert(events::PATH.to_owned(), json!({ "get": watch_operation(&mut schemas) }));
     schemas.by_name.insert(ERROR_SCHEMA_NAME.to_owned(), error_schema());
     json!({
         "openapi": "3.1.0",
         "info": { "title": "Portcullis", "version": env!("CARGO_PKG_VERSION"), "description": API_DESCRIPTION },
         "tags": tags,
         "paths": paths,
-        "security": [{ "certificate": [] }, { "session": [] }, {}],
         "components": {
             "schemas": schemas.by_name,
             "responses": { "Error": { "description": "The call failed.", "content": json_content(schema_ref(ERROR_SCHEMA_NAME)) } },
-            "securitySchemes": {
-                "certificate": { "type": "mutualTLS", "description": "The certificate of a system or person." },
-                "session": { "type": "http", "scheme": "bearer", "description": "The secret of a person's session." },
-            },
         },
     })
 }

@@ -466,6 +466,27 @@ async fn a_server_stream_is_enveloped_and_ends_with_its_outcome() {
     }
 }
 
+#[tokio::test(start_paused = true)]
+async fn the_terminal_document_is_complete_and_has_nothing_else() {
+    let response = send(Request::get("/openapi/terminal.json"), "").await;
+    let document = response.json();
+    let paths = document["paths"].as_object().unwrap();
+    assert_eq!(paths.len(), 7);
+    assert!(
+        paths
+            .keys()
+            .all(|path| path.starts_with("/portcullis.v1.TerminalService/"))
+    );
+    for reference in response.text.split(r##""$ref": "#"##).skip(1) {
+        let target = reference.split('"').next().unwrap();
+        assert!(
+            document.pointer(target).is_some_and(|schema| schema.is_object()),
+            "{target}"
+        );
+    }
+    assert!(document["components"]["schemas"]["Event"].is_null() && !response.text.contains("mutualTLS"));
+}
+
 #[test]
 fn openapi_schemas_allow_additional_properties() {
     let document = crate::openapi::document();

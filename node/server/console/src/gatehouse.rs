@@ -168,6 +168,9 @@ fn answer_fragment(frame: &Frame, answer: &Answer) -> Markup {
             Signal::Observing => (expiring_panel("observing", say!("gatehouse-observing"))),
             Signal::Stop => (stop_panel(&answer.container, &answer.sentence)),
         }
+        @if let Some(window) = answer.call_up_window {
+            p.notice #call-up-window { (say!("call-up-window")) " " b { (crate::call_up::window(window.from_ms, window.until_ms, frame.now())) } ". " (say!("call-up-may-move")) }
+        }
         @if let Some(warning) = &answer.typo_warning { p.caution { (warning) } }
         @if frame.may_call(EXIT_METHOD) {
             form method="post" action="/gate/exit" {

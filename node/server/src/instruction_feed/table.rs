@@ -110,3 +110,54 @@ impl Table {
         (old != new).then_some(Change { no, before, after })
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use portcullis_domain::command::{AbortCause, ActorBody, ClusterCommand, PlanningStep};
+    use portcullis_domain::evidence::{Modality, Weights};
+    use portcullis_domain::id::LaneId;
+    use portcullis_domain::placement::ActorKey;
+    use portcullis_domain::schedule::CallUpWindow;
+    use portcullis_domain::version::Version;
+    use portcullis_driver::{LedgerDriver, build};
+
+    use super::*;
+
+    /// Returns what a watcher receives for the last log entry: the start of the window, and the missed call-ups.
+    fn sent(table: &mut Table, port: &LedgerDriver) -> Vec<(Option<u64>, u32)> {
+        let touched = port.leaves.last().unwrap().event.subjects().inspections;
+        let changes = table.update(&port.ledger, port.now, touched.into_iter().collect());
+        let instructions = changes.iter().filter_map(|change| change.shown_in(&Scope(None)));
+        Vec::from_iter(
+            instructions.map(|sent| (sent.call_up_window.map(|window| window.from_ms), sent.missed_call_ups)),
+        )
+    }
+
+    #[test]
+    fn a_watcher_learns_of_a_window_its_move_and_a_missed_call_up() {
+        let (mut port, mut table, lane) = (LedgerDriver::at_version(Version::NEWEST), Table::default(), LaneId(1));
+        let sensors = [Modality::Radiation, Modality::Weighbridge, Modality::Ocr];
+        port.install_lanes([build::lane(lane, "T1", &sensors)]).unwrap();
+        let announcement = build::announcement("MSKU1234565".parse().unwrap(), "T1", build::coffee());
+        let inspection = port.announce(announcement).unwrap();
+        port.record_manifest_weights(inspection, Weights::ZERO).unwrap();
+        assert_eq!(sent(&mut table, &port), [(None, 0)]);
+
+        for minutes in [30, 90] {
+            let from = port.now.plus_millis(minutes * 60_000);
+            let until = from.plus_millis(30 * 60_000);
+            let window = Some(CallUpWindow { from, until });
+            let step = PlanningStep::SetCallUpWindow { inspection, window };
+            port.send_as_leader(ClusterCommand::Planning(step)).unwrap();
+            assert_eq!(sent(&mut table, &port), [(Some(from.0), 0)]);
+        }
+
+        let (lane, cause) = (ActorKey::Lane(lane), AbortCause::TimedOut);
+        port.send_as_actor(lane.clone(), ActorBody::Claim { inspection })
+            .unwrap();
+        assert_eq!(sent(&mut table, &port), [(None, 0)]);
+        port.send_as_actor(lane, ActorBody::Abort { inspection, cause })
+            .unwrap();
+        assert_eq!(sent(&mut table, &port), [(None, 1)]);
+    }
+}

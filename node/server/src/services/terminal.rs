@@ -70,6 +70,25 @@ impl TerminalService for GrpcServices {
         }))
     }
 
+    async fn amend_container(
+        &self,
+        request: Request<pb::AmendContainerRequest>,
+    ) -> Result<Response<pb::AmendContainerResponse>, Status> {
+        let response = InspectionService::amend_announcement(self, request.map(terminal::general_amendment)).await?;
+        Ok(response.map(|amended| pb::AmendContainerResponse {
+            inspection: amended.inspection,
+            changed: amended.applied.is_some_and(|applied| applied.entry.is_some()),
+        }))
+    }
+
+    async fn withdraw_container(
+        &self,
+        request: Request<pb::WithdrawContainerRequest>,
+    ) -> Result<Response<pb::WithdrawContainerResponse>, Status> {
+        InspectionService::withdraw_announcement(self, request.map(terminal::general_withdrawal)).await?;
+        Ok(Response::new(pb::WithdrawContainerResponse {}))
+    }
+
     async fn send_document(
         &self,
         request: Request<pb::SendDocumentRequest>,

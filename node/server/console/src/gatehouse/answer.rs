@@ -1,7 +1,7 @@
 //! Turns a container's instruction into go or stop. It uses only the terminal service, which returns no reasons.
 
 use portcullis_proto::v1 as pb;
-use portcullis_proto::v1::container_instruction::{Action, WayOut};
+use portcullis_proto::v1::container_instruction::{Action, CallUpWindow, WayOut};
 use portcullis_proto::v1::terminal_service_client::TerminalServiceClient;
 use tonic::Status;
 
@@ -25,6 +25,8 @@ pub(super) struct Answer {
     pub(super) signal: Signal,
     pub(super) sentence: String,
     pub(super) typo_warning: Option<String>,
+    /// When the container can expect to be called up for its scan.
+    pub(super) call_up_window: Option<CallUpWindow>,
 }
 
 pub(super) fn gate_url(container: &str, visit: &str) -> String {
@@ -84,6 +86,7 @@ impl Answer {
             signal,
             sentence,
             typo_warning,
+            call_up_window: instruction.call_up_window.filter(|_| !is_other_visit),
         }
     }
 
@@ -159,6 +162,21 @@ mod tests {
             assert_eq!(answer.signal, Signal::Stop);
             assert!(answer.sentence.contains(words), "{}", answer.sentence);
         }
+    }
+
+    #[test]
+    fn a_window_is_no_go_and_is_not_shown_for_another_visit() {
+        let mut waiting = response(NUMBER, Action::Wait.into(), false);
+        let window = Some(CallUpWindow {
+            from_ms: 1,
+            until_ms: 2,
+        });
+        waiting.instruction.as_mut().unwrap().call_up_window = window;
+        let [own, other] = ["7", "6"].map(|visit| Answer::new(waiting.clone(), visit));
+        assert_eq!(
+            (own.signal, own.call_up_window, other.call_up_window),
+            (Signal::Stop, window, None)
+        );
     }
 
     #[test]

@@ -43,6 +43,10 @@ pub(super) async fn page(
             section { (container_number(&answer.container)) p { (answer.sentence) } }
             dl.kv {
                 dt { (say!("slip-time")) } dd { (full_timestamp(frame.now())) }
+                @if let Some(window) = answer.call_up_window {
+                    // Always with the day, because the slip may be read tomorrow.
+                    dt { (say!("call-up-window")) } dd { (crate::call_up::window(window.from_ms, window.until_ms, 0)) ". " (say!("call-up-may-move")) }
+                }
                 dt { (say!("terminal")) } dd { (case.terminal) }
                 dt { (say!("slip-case")) } dd { (visit) }
             }

@@ -148,6 +148,9 @@ fn render_header(inspection: &v1::Inspection, trace_id: &str, layout: Layout) ->
             .unwrap_or_default()
     };
     let ready = (inspection.ready_at_ms / 1000 != inspection.announced_at_ms / 1000).then_some(inspection.ready_at_ms);
+    let (from, until) = (inspection.call_up_from_ms, inspection.call_up_until_ms);
+    let call_up = from.map(|_| format!("expected between {} and {}", time(from), time(until)));
+    let missed = (inspection.missed_call_ups > 0).then(|| inspection.missed_call_ups.to_string());
     let priority = (inspection.priority > 0).then(|| inspection.priority.to_string());
     let fields = layout.key_values(&[
         (
@@ -174,6 +177,8 @@ fn render_header(inspection: &v1::Inspection, trace_id: &str, layout: Layout) ->
         ("announced", format!("{announced} by {}{others}", inspection.source)),
         ("ready", time(ready)),
         ("due", time(inspection.due_at_ms)),
+        ("call-up", call_up.unwrap_or_default()),
+        ("missed call-ups", missed.unwrap_or_default()),
         ("scanned", scan_time(inspection, same_day_layout)),
         ("departed", time(inspection.departed_at_ms)),
         ("priority", priority.unwrap_or_default()),

@@ -155,9 +155,15 @@ impl Ledger {
                 (None, Some(earlier)) => *mode == ArrivalMode::GateIn && earlier.mode != *mode,
             });
         let is_rebooked = report.is_rollover && !case.was_physically_present();
-        let ready_at = match arrived {
-            Some(_) => Some(self.now).filter(|now| *now < case.ready_at),
-            None => report.ready_at.filter(|at| is_rebooked && *at != case.ready_at),
+        // A repeated arrival report is no new arrival, but it ends the pause after a missed call-up.
+        let is_back = case.missed_call_ups() > 0
+            && case.stage == Stage::Profiled
+            && report.routing.arrived.is_some()
+            && other_terminal.is_none()
+            && !(report.may_be_late || in_transit);
+        let ready_at = match arrived.is_some() || is_back {
+            true => Some(self.now).filter(|now| *now < case.ready_at),
+            false => report.ready_at.filter(|at| is_rebooked && *at != case.ready_at),
         };
         let amendment = Amendment {
             terminal: other_terminal.filter(|_| transferred || is_rebooked).cloned(),
