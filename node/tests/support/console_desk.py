@@ -75,6 +75,37 @@ def rules(ana: Officer) -> None:
     expect(rule).to_contain_text("Retired")
 
 
+def reefers_first(ana: Officer) -> None:
+    """A rule from the builder gives a reefer its priority and deadline, and the case page changes them."""
+    ana.visit("/targeting/rules")
+    form = ana.page.locator("#rule")
+    form.get_by_label("Only refrigerated containers").check()
+    submit(ana, form, "Back-test", vessels="Polar Dawn")
+    form.locator("[name=action]").select_option("none")
+    submit(ana, form, "Add rule", name="reefers", priority="5", due_hours="3", reason="perishable")
+    ana.sees("#rules li", "3 h after it is ready")
+    notice = {
+        "context": {"source": "tos-1", "requestId": "reefer"},
+        "equipmentId": "CSQU3054383",
+        "terminal": "T1",
+        "sizeType": "45R1",
+        "vesselName": "Polar Dawn",
+        "readyAtMs": 3_786_912_000_000,
+    }
+    answer = ana.page.request.post(f"{ana.base}/portcullis.v1.TerminalService/AnnounceContainer", data=notice)
+    assert answer.ok, answer.text()
+    ana.visit(f"/case/{answer.json()['inspection']}")
+    ana.sees(".facts", re.compile(r"Priority\s*5"))
+    control = ana.page.locator("#call-up")
+    control.get_by_text("Change priority or deadline").click()
+    ana.check()
+    submit(ana, control, "Save", priority="2", due="2001-01-01T08:00")
+    ana.sees(".problem", "before")
+    submit(ana, ana.page.locator("main form"), "Save", due="2090-01-02T08:00")
+    ana.sees(".facts", re.compile(r"Priority\s*2"))
+    expect(control.locator("[name=due]")).to_have_value("2090-01-02T08:00")
+
+
 def holds(ana: Officer, ben: Officer) -> None:
     ana.visit("/targeting")
     hold = ana.page.locator("#holds li", has_text="replaced seal")
@@ -236,6 +267,7 @@ def main() -> None:
         search(ana)
         rollout(ana)
         reports(ana, ben)
+        reefers_first(ana)
     print("done", flush=True)
 
 

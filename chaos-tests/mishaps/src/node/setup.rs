@@ -97,6 +97,7 @@ fn add_rule(name: &str, source: String, action: Channel) -> Result<ExternalBody>
         sensors: Vec::new(),
         // A document check would hide that a targeted code was not read.
         review_unknown: action == Channel::Scan,
+        urgency: Default::default(),
         owner: ANALYST.parse()?,
         from: None,
         until: None,

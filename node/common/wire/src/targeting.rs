@@ -4,11 +4,12 @@ use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::{Digest, Principal, RuleName, RuleNo, Timestamp};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::ledger::Ledger;
-use portcullis_domain::selection::Hold;
-use portcullis_domain::targeting::{Action, Condition, RuleRecord, RuleSpec};
+use portcullis_domain::selection::{Channel, Hold};
+use portcullis_domain::targeting::{Action, Condition, RuleRecord, RuleSpec, Urgency};
 use portcullis_proto::v1 as pb;
 use prost::bytes::Bytes;
 
+use crate::announcement::decode_priority;
 use crate::invalid::InvalidField;
 use crate::selection::{decode_channel, encode_channel, encode_sensor_list};
 use crate::stop::encode_lift_request;
@@ -58,19 +59,41 @@ pub fn decode_rule(
     let mut sensors = sensors.collect::<Result<Vec<_>, _>>()?;
     sensors.sort_unstable();
     sensors.dedup();
+    let urgency = Urgency {
+        priority: decode_priority(rule.priority)?,
+        due_within_ms: rule.due_within_ms,
+    };
+    let action = match (rule.action == pb::Channel::Unspecified as i32, urgency.is_none()) {
+        (true, true) => {
+            let reason = "the rule would do nothing; give it a control, a priority or a deadline";
+            return Err(InvalidField::new("action", reason));
+        }
+        (true, false) if sensors.is_empty() => Channel::Release,
+        (true, false) => return Err(InvalidField::new("sensors", "they need a control, such as a scan")),
+        (false, _) => decode_channel("action", rule.action)?,
+    };
     Ok(RuleSpec {
         name,
-        action: decode_channel("action", rule.action)?,
+        action,
+        urgency,
         condition: compile(&rule.expression)?,
         source: rule.expression.clone(),
         sensors,
         // Whether a container gets a document check if the condition cannot be evaluated for it.
-        review_unknown: !rule.ignore_unknown,
+        review_unknown: !rule.ignore_unknown && action != Channel::Release,
         owner,
         from: rule.from_ms.map(Timestamp),
         until: rule.until_ms.map(Timestamp),
         note: Digest([0; 32]),
     })
+}
+
+/// Encodes a rule's control, which is unspecified if the rule selects nothing.
+pub(crate) fn encode_rule_action(spec: &RuleSpec) -> pb::Channel {
+    match spec.selects() {
+        true => encode_channel(spec.action),
+        false => pb::Channel::Unspecified,
+    }
 }
 
 /// Encodes a rule, with its reason and instructions from the personal data store.
@@ -93,7 +116,9 @@ pub fn encode_rule(
         definition: Some(pb::RuleDefinition {
             name: spec.name.to_string(),
             expression: spec.source.clone(),
-            action: encode_channel(spec.action).into(),
+            action: encode_rule_action(spec).into(),
+            priority: spec.urgency.priority.into(),
+            due_within_ms: spec.urgency.due_within_ms,
             sensors: encode_sensor_list(&spec.sensors),
             reason,
             instructions,

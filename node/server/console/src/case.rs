@@ -20,14 +20,15 @@ use crate::inspection::load;
 use crate::language::say;
 use crate::viewer::{MarkedScan, Tools};
 use crate::{
-    Backend, bills, changes, compare, decision, declaration, evidence, examinations, gate, history, image_verdicts,
-    notes, score_breakdown, search, selection, targeting, verdict, viewer, visit,
+    Backend, bills, call_up, changes, compare, decision, declaration, evidence, examinations, gate, history,
+    image_verdicts, notes, score_breakdown, search, selection, targeting, verdict, viewer, visit,
 };
 
 pub(crate) fn routes() -> Router<Backend> {
     Router::new()
         .route("/case/{inspection}", get(page))
         .route("/case/{inspection}/decision", post(decide))
+        .route("/case/{inspection}/call-up", post(call_up::submit))
         .route("/case/{inspection}/image", get(viewer::image))
         .route("/originals/{digest}", get(crate::originals::download))
         .route("/case/{inspection}/similar", get(compare::similar_cases_page))
@@ -124,11 +125,12 @@ async fn show(api: ApiClient, frame: Frame, inspection: u64, fields: &Fields, re
     ))
     .await;
     let content = html! {
-        (notice(visit::confirmation(&frame)))
+        (notice(visit::confirmation(&frame).or_else(|| call_up::confirmation(&frame))))
         div.case data-container=(case.equipment_id) {
             div.lead {
                 p.paper { b { (say!("record-title")) } }
                 (render_header(&frame, case, &links, casework.radiation.is_some()))
+                div data-live="call-up" { (call_up::control(&frame, case)) }
                 div data-live="radiation" { (notes::radiation_section(&casework)) (crate::air::case_warning(case)) }
                 @if let Some(casework_error) = &casework_error { div role="alert" { b { (say!("casework-unreadable")) } (casework_error) } }
                 div data-live="controls" { (watchlist_hits) (originals) @if show_grounds_first { (grounds) } }
@@ -270,6 +272,7 @@ fn render_header(frame: &Frame, case: &pb::Inspection, links: &Markup, has_radia
                 }
                 div { (crate::scans::capture_time(case, now)) }
                 (selection::facts(case))
+                (call_up::facts(case, now))
                 @if let Some(due) = case.due_at_ms.filter(|_| case.departed_at_ms.is_none() && !is_finished) {
                     div.noprint { dt { (say!("due-to-leave")) } dd { @if due > now { (say!("in-so-long", time = format_duration(due - now))) } @else { (time(due, now)) } } }
                 }

@@ -155,7 +155,9 @@ impl Worker<'_> {
         if !inputs_changed && self.cursor == Some(ledger.last_command_no()) {
             return;
         }
-        let active = ledger.rules().filter(|(_, rule)| rule.is_active(ledger.now()));
+        let active = ledger
+            .selecting_rules()
+            .filter(|(_, rule)| rule.is_active(ledger.now()));
         let criteria = Criteria {
             policy: ledger.policy().map(|(digest, _)| digest),
             rules: active.map(|(no, _)| no).collect(),

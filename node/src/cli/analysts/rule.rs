@@ -5,6 +5,7 @@ mod list;
 
 use clap::{Args, Subcommand, ValueEnum};
 use portcullis_domain::evidence::Modality;
+use portcullis_domain::targeting::DUE_WITHIN_RANGE_MS;
 use portcullis_proto::v1;
 use portcullis_wire::vocabulary::encode_modality;
 use serde_json::json;
@@ -13,6 +14,7 @@ use crate::cli::common::request::{RequestOptions, build_context, print_receipt, 
 use crate::cli::integrators::device::parse_modality;
 use crate::cli::officers::search::{self, Period};
 use crate::client::Cluster;
+use crate::duration::parse_offset_ms;
 use crate::failure::{Exit, Failure, sanitize_text};
 use crate::output::{Output, print_stderr};
 use crate::time;
@@ -22,7 +24,8 @@ use crate::time;
 pub enum RuleCommand {
     /// Add a rule. It also applies to containers that have not left yet. Waiving its selections requires two officers.
     #[command(after_help = "\
-Example:
+Examples:
+  portcullis rule add reefers \"container.size_type.contains('R')\" --priority 5 --due-within 3h --reason \"perishable\"
   portcullis rule add fruit-ec \"goods.exists(g, g.hs_code.startsWith('08') && g.origin == 'EC')\" --action scan --reason \"alert 26-114\" --instructions \"check the reefer unit\"")]
     Add(Box<AddRuleArgs>),
     /// List rules with their validity, hits and finds.
@@ -77,9 +80,15 @@ pub struct AddRuleArgs {
     name: String,
     /// The condition, in a subset of CEL; see docs/reference/rule-language.md and `rule fields`.
     expression: String,
-    /// The control to apply to matching containers.
-    #[arg(long, value_enum, ignore_case = true)]
-    action: Action,
+    /// The control to apply to matching containers. Without it, the rule selects nothing.
+    #[arg(long, value_enum, ignore_case = true, required_unless_present_any = ["priority", "due_within"])]
+    action: Option<Action>,
+    /// Raise the priority of matching containers that wait for a lane to this; higher goes first.
+    #[arg(long, value_parser = clap::value_parser!(u8).range(1..))]
+    priority: Option<u8>,
+    /// Make matching containers due this long after they are ready, such as 90m or 3h, unless they are due earlier.
+    #[arg(long, value_name = "TIME", value_parser = parse_due_within)]
+    due_within: Option<u64>,
     /// A sensor in addition to those that the policy requires; implies a scan. Repeat or separate with commas.
     #[arg(long, value_parser = parse_modality, value_delimiter = ',')]
     sensor: Vec<Modality>,
@@ -160,7 +169,11 @@ async fn add(cluster: &Cluster, output: &mut Output, args: AddRuleArgs) -> Resul
         definition: Some(v1::RuleDefinition {
             name: args.name.clone(),
             expression: args.expression,
-            action: args.action as i32,
+            action: args
+                .action
+                .map_or(v1::Channel::Unspecified.into(), |action| action as i32),
+            priority: args.priority.map_or(0, u32::from),
+            due_within_ms: args.due_within,
             sensors: args
                 .sensor
                 .into_iter()
@@ -183,6 +196,11 @@ async fn add(cluster: &Cluster, output: &mut Output, args: AddRuleArgs) -> Resul
     );
     let extra_fields = json!({ "rule": added.rule, "name": args.name });
     print_receipt(output, added.applied, &context, extra_fields, &message)
+}
+
+fn parse_due_within(text: &str) -> Result<u64, String> {
+    let ms = parse_offset_ms(text).filter(|ms| DUE_WITHIN_RANGE_MS.contains(ms));
+    ms.ok_or_else(|| "expected a time such as 90m or 3h, from 1m to 30d".to_owned())
 }
 
 /// Compiles the rule locally, so that errors can show their position in the expression.

@@ -97,7 +97,9 @@ fn lanes_section(ledger: &Ledger) -> Section {
 }
 
 fn targeting_section(ledger: &Ledger) -> Section {
-    let rules = ledger.rules().filter(|(_, rule)| !rule.has_ended(ledger.now()));
+    let rules = ledger
+        .selecting_rules()
+        .filter(|(_, rule)| !rule.has_ended(ledger.now()));
     let rules = rules.map(|(no, rule)| {
         let details = detail!(
             "report-rule-results",

@@ -36,7 +36,9 @@ fn owners_section(ledger: &Ledger) -> Section {
             [owner, roles, join_or(holders, detail!("report-value-nobody"))],
         )
     };
-    let rules = ledger.rules().filter(|(_, rule)| !rule.has_ended(ledger.now()));
+    let rules = ledger
+        .selecting_rules()
+        .filter(|(_, rule)| !rule.has_ended(ledger.now()));
     let rule_owners: BTreeSet<_> = rules.map(|(_, rule)| &rule.spec.owner).collect();
     let targeting_roles = [Role::Analyst, Role::SeniorOfficer];
     let rows = vec![

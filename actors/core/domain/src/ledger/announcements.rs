@@ -203,7 +203,7 @@ impl Ledger {
         }
         let ready_at = changes.ready_at.unwrap_or(case.ready_at);
         let times_change = changes.due_at.is_some() || changes.ready_at.is_some();
-        let due_at = changes.due_at.or(case.due_at).filter(|_| times_change);
+        let due_at = changes.due_at.or(case.stated_due_at()).filter(|_| times_change);
         if due_at.is_some_and(|due_at| due_at < ready_at) {
             return Err(Refusal::typed(
                 RefusalReason::InvalidArgument,
@@ -639,7 +639,10 @@ pub(super) fn ignored_field_changes(
     [
         (AnnouncedField::Terminal, *terminal != open.terminal),
         (AnnouncedField::ReadyAt, ready_at.is_some_and(|at| at != open.ready_at)),
-        (AnnouncedField::DueAt, due_at.is_some() && *due_at != open.due_at),
+        (
+            AnnouncedField::DueAt,
+            due_at.is_some() && *due_at != open.stated_due_at(),
+        ),
         (AnnouncedField::Priority, *priority != 0 && *priority != open.priority),
         (AnnouncedField::Manifest, manifest_differs),
     ]

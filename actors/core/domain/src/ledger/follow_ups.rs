@@ -8,7 +8,7 @@ type Step = fn(&mut Ledger) -> Option<Event>;
 
 /// The steps by priority. The order determines the order of log entries, so changing it needs a new cluster version.
 /// Nothing is queued for a step that the active version does not have.
-const STEPS: [Step; 23] = [
+const STEPS: [Step; 24] = [
     Ledger::next_pass_abort,
     Ledger::next_manifest_setting_event,
     Ledger::next_wait_event,
@@ -32,6 +32,7 @@ const STEPS: [Step; 23] = [
     Ledger::next_completion_event,
     Ledger::next_due_check_event,
     Ledger::next_waiver_event,
+    Ledger::next_urgency_event,
 ];
 
 impl Ledger {

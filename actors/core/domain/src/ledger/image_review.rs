@@ -42,7 +42,7 @@ impl Ledger {
     /// Skipped for a rollback to an earlier policy, whose rules may have been deleted.
     pub(super) fn check_review_rules(&self, policy: &Policy) -> Result<(), Refusal> {
         let mut rule_names = policy.image_review.iter().flat_map(|section| &section.rules);
-        match rule_names.find(|name| self.rules().all(|(_, rule)| rule.spec.name != **name)) {
+        match rule_names.find(|name| self.selecting_rules().all(|(_, rule)| rule.spec.name != **name)) {
             Some(name) if !self.activations.contains_key(&policy.digest()) => {
                 let detail = detail!("review-rule-unknown", name);
                 refuse(RefusalReason::InvalidArgument, "policy.image_review.rules", detail)

@@ -134,6 +134,9 @@ impl Ledger {
             Event::RolloutStopped { .. } | Event::EvidenceCompleted { .. } if leaf.actor == Actor::Cluster => {
                 Err(NO_CAUSE_ERROR.to_owned())
             }
+            Event::Amended { amendment, .. } if leaf.actor == Actor::Cluster && amendment.sets_urgency() => {
+                Err(NO_CAUSE_ERROR.to_owned())
+            }
             Event::SelectionCarriedOver { equipment, .. } => {
                 match self.carry_over_event(equipment).as_ref() == Some(&leaf.event) {
                     true => Ok(()),

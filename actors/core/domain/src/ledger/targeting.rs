@@ -9,10 +9,11 @@ mod privacy;
 mod registry;
 mod select;
 mod sharing;
+mod urgency;
 
 use std::sync::Arc;
 
-use imbl::{OrdMap, Vector};
+use imbl::{OrdMap, OrdSet, Vector};
 
 use super::validation::refuse;
 use super::{Decision, Ledger};
@@ -58,11 +59,13 @@ pub(super) struct TargetingState {
     withdrawals: Vector<(Timestamp, EquipmentId)>,
     legal_holds: OrdMap<InspectionNo, EntryNo>,
     retention: PrivacyRetention,
+    /// The inspections whose urgency must be checked before the next command.
+    to_prioritize: OrdSet<InspectionNo>,
 }
 
 canonical!(struct TargetingState {
     rules, watch_lists, holds, approval_requests, draw_key, last_selection_policy, budget, today, earlier_day, carried_selections, withdrawals, legal_holds, retention
-});
+} besides { to_prioritize });
 
 /// The selection of a withdrawn announcement, which the next announcement of the container inherits.
 #[derive(Debug, Clone, PartialEq)]
@@ -78,6 +81,11 @@ impl Ledger {
     /// Returns the targeting rules, oldest first. Of the ended rules, only the most recent are retained.
     pub fn rules(&self) -> impl Iterator<Item = (RuleNo, &RuleRecord)> {
         self.targeting.rules.iter().map(|(no, rule)| (*no, rule))
+    }
+
+    /// Like [`Self::rules`], without those that only set a priority or a deadline.
+    pub fn selecting_rules(&self) -> impl Iterator<Item = (RuleNo, &RuleRecord)> {
+        self.rules().filter(|(_, rule)| rule.spec.selects())
     }
 
     /// Returns the targeting rule with this number.

@@ -109,6 +109,9 @@ impl Inspection {
         if !self.is_waiting() && !self.awaits_rescan() {
             self.visit.lane_work.advised_lane = None;
         }
+        if !self.awaits_call_up() {
+            self.visit.lane_work.window = None;
+        }
         if assessed_evidence.is_some_and(|assessed_evidence| assessed_evidence != self.evidence_set()) {
             self.rollout.assessment = None;
         }
@@ -131,7 +134,7 @@ impl Inspection {
             self.attention.facts = Some(facts_version);
             return self.apply_image_review_event(position, event);
         }
-        if let Event::LaneAdvised { .. } = event {
+        if let Event::LaneAdvised { .. } | Event::CallUpWindowSet { .. } = event {
             self.attention.facts = Some(facts_version);
             return self.apply_lane_work_event(position, event);
         }
@@ -173,6 +176,7 @@ impl Inspection {
                 let first_declaration = declaration.as_ref().filter(|_| self.is_unannounced());
                 let needs_profiling = first_declaration.is_some_and(|first| self.apply_first_declaration(actor, first));
                 self.merge_announcement(position, actor, findings);
+                self.record_urgency_origin(*actor == Actor::Cluster, &amendment);
                 self.amend(position, amendment);
                 if declaration.is_some() || replaces.is_some() {
                     let same_content =
@@ -223,7 +227,7 @@ impl Inspection {
                 // A container that never came is the oldest in the queue, so it would be called up again at once and
                 // block the lanes indefinitely. It pauses instead, and a lane can still accept it when it arrives.
                 let pause_ms = match cause {
-                    AbortCause::Absent => Some(self.record_absence()),
+                    AbortCause::Absent => Some(self.record_absence(position.at)),
                     AbortCause::TimedOut if called_up => Some(NO_SHOW_BACKOFF_MS),
                     _ => None,
                 };
@@ -484,6 +488,9 @@ impl Inspection {
             due_at,
             priority,
         } = amendment;
+        if terminal.is_some() {
+            self.visit.lane_work.window = None;
+        }
         self.terminal = terminal.unwrap_or_else(|| self.terminal.clone());
         self.due_at = due_at.or(self.due_at);
         self.priority = priority.unwrap_or(self.priority);

@@ -9,6 +9,7 @@ mod evaluate;
 mod expr;
 mod field;
 mod registry;
+mod urgency;
 
 use thiserror::Error;
 
@@ -18,6 +19,8 @@ pub use self::field::{Field, VISIBLE_FINDINGS};
 pub use self::registry::{
     ACTIVE_RULES_MAX, Action, ApprovalRequest, DrawKey, LISTS_MAX, ListVersion, RuleRecord, RuleSpec, WatchList,
 };
+pub(crate) use self::urgency::AppliedUrgency;
+pub use self::urgency::{DUE_WITHIN_RANGE_MS, Urgency};
 use crate::screening::inspection::Inspection;
 
 /// The maximum depth of a condition's expression tree.

@@ -79,6 +79,7 @@ fn add_rule(port: &mut Port, field: Field, term: &str) {
         action: Channel::Scan,
         sensors: Vec::new(),
         review_unknown: false,
+        urgency: Default::default(),
         owner: "analyst".parse().unwrap(),
         from: None,
         until: None,

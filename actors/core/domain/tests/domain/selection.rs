@@ -7,6 +7,7 @@ mod casework;
 mod orders;
 pub(crate) mod port;
 mod sharing;
+mod urgency;
 
 use std::collections::BTreeMap;
 

@@ -234,6 +234,7 @@ fn add_rule(port: &mut Port, condition: Expr) -> CommandResult {
         action: Channel::Scan,
         sensors: Vec::new(),
         review_unknown: false,
+        urgency: Default::default(),
         owner: "analyst".parse().unwrap(),
         from: None,
         until: None,

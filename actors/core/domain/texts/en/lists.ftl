@@ -1,10 +1,13 @@
 column-choices-limit = at most { $max } headers can be remembered; set some back to automatic, or use a mapping file
 list-code-incomplete = ignored: it has fewer than six digits, and may have lost some
+list-deadline-before-ready = ignored: it is before the time at which the container is ready
+list-expected-priority = a whole number from 0 to 255, where a higher one goes first
 list-expected-same-mass = the same in each of its columns
 list-mass-of-bill = it was read as the mass of the whole bill of lading, and counts once
 list-party-placeholder = a placeholder stands for a trader's name
 list-sum-read-as-cargo = the mass in line { $line } equals the sum of the rows above, and was read as more cargo; if it is a total, label it "Total"
 list-sum-read-as-total = the mass in line { $line } equals the sum of the rows above, and was read as a total; if it is cargo, repeat its container number
+rule-deadline-range = give a time from 1 minute to 30 days
 scan-orders-limit = at most { $max } scan orders can wait for documents; upload their manifests first
 list-columns-same = the columns { $first } and { $second } mean the same; rename or remove one, or give a column mapping
 list-layout-unclear = { $quote }: { $why }

@@ -143,6 +143,7 @@ pub(crate) fn targeting_events() -> Vec<Event> {
         action: Channel::Scan,
         sensors: vec![Modality::Nqr],
         review_unknown: true,
+        urgency: Default::default(),
         owner: "person/ana".parse().unwrap(),
         from: None,
         until: Some(Timestamp(90_000)),

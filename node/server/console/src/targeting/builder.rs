@@ -29,6 +29,7 @@ pub(super) fn fields(draft: &FormDraft) -> Markup {
             (field("owners", say!("builder-owners"), "MSKU"))
             p.s { a href="#traders" { (say!("builder-traders")) } }
         }
+        div.ticks { label { input type="checkbox" name="reefers" value="1" checked[!draft.get("reefers").is_empty()]; (say!("builder-reefers")) } }
         input type="hidden" name="built" value=(draft.get("built"));
     }
 }
@@ -109,6 +110,8 @@ fn build_condition(draft: &FormDraft) -> Result<String, FormError> {
         ),
         or_of_calls("container.vessel.contains", &vessels),
         one_of("container.owner", &codes("owners", &[4], say!("builder-owners"))?),
+        // The type letter of ISO 6346.
+        (!draft.get("reefers").is_empty()).then(|| r#"container.size_type.contains("R")"#.to_owned()),
         min_kg.map(|kg| format!("container.gross_kg >= {kg}")),
         max_kg.map(|kg| format!("container.gross_kg <= {kg}")),
     ];
@@ -186,10 +189,12 @@ mod tests {
             ("goods-codes", "08, 2008.20"),
             ("origins", "Ecuador, co"),
             ("ports", "ecgye"),
+            ("reefers", "1"),
             ("least-kg", "7000"),
         ];
         let expected = r#"goods.exists(g, (g.hs_code.startsWith("08") || g.hs_code.startsWith("200820")) && g.origin in ["EC", "CO"])
 && container.loading_port.startsWith("ECGYE")
+&& container.size_type.contains("R")
 && container.gross_kg >= 7000"#;
         assert_eq!(build_expression(&fields).unwrap(), expected);
     }

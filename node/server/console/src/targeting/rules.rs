@@ -9,17 +9,20 @@ use tonic::Status;
 use super::backtest::Backtest;
 use super::{RULES_PATH, builder, client, tab_page, traders};
 use crate::api_client::ApiClient;
+use crate::call_up::{parse_priority, priority_input};
 use crate::controls::{
     FormDraft, FormError, READ_AFTER_WRITE, forbidden, form_page, outcome_with_warning, reason_form,
     redirect_with_outcome,
 };
 use crate::formatting::{capitalize, format_number, modality_label, person_name};
 use crate::frame::{Frame, View, load_error_page, refusal_page};
-use crate::input_format::short_date;
+use crate::input_format::{localize_decimal, parse_decimal, short_date};
 use crate::language::say;
 
 /// The API's length limit for each of condition, reason and instructions.
 const MAX_TEXT_BYTES: usize = 4096;
+/// Hours are entered and shown with two decimals.
+const HUNDREDTH_HOUR_MS: u64 = 36_000;
 const ADD_METHOD: &str = "TargetingService/AddRule";
 const LIST_METHOD: &str = "TargetingService/ListRules";
 
@@ -40,7 +43,7 @@ const SENSORS: [(&str, pb::Modality); 7] = [
     ("weighbridge", pb::Modality::Weighbridge),
 ];
 
-fn actions() -> [(&'static str, pb::Channel, String); 3] {
+fn actions() -> [(&'static str, pb::Channel, String); 4] {
     [
         ("scan", pb::Channel::Scan, say!("rules-scan")),
         ("examination", pb::Channel::Examination, say!("rules-examination")),
@@ -49,6 +52,7 @@ fn actions() -> [(&'static str, pb::Channel, String); 3] {
             pb::Channel::DocumentCheck,
             say!("rules-document-check"),
         ),
+        ("none", pb::Channel::Unspecified, say!("call-up-rule-no-control")),
     ]
 }
 
@@ -98,7 +102,10 @@ fn parse_definition(draft: &FormDraft) -> Result<pb::RuleDefinition, FormError> 
         .into_iter()
         .find(|(keyword, ..)| *keyword == draft.get("action"));
     let sensors = SENSORS.iter().filter(|(name, _)| !draft.get(name).is_empty());
+    let parse_hours = |text: &str| parse_decimal(text, 2)?.checked_mul(HUNDREDTH_HOUR_MS);
     Ok(pb::RuleDefinition {
+        priority: parse_priority(draft)?,
+        due_within_ms: draft.parse_optional("due-hours", parse_hours, || say!("call-up-rule-no-hours"))?,
         name: draft.get("name").to_owned(),
         expression: draft.get_multiline("expression"),
         action: action.map(|(_, channel, _)| channel).unwrap_or_default().into(),
@@ -206,6 +213,10 @@ fn entry(frame: &Frame, rule: &pb::TargetingRule) -> Markup {
             }
             dl.kv {
                 dt { (say!("rules-action")) } dd { (controls.join(", ")) }
+                @if definition.priority > 0 { dt { (say!("changes-priority")) } dd { (definition.priority) } }
+                @if let Some(ms) = definition.due_within_ms {
+                    dt { (say!("due-to-leave")) } dd { (say!("call-up-rule-due", hours = localize_decimal(ms / HUNDREDTH_HOUR_MS, 2))) }
+                }
                 dt { (say!("rules-reason")) } dd.typed { (definition.reason) }
                 @if !definition.instructions.is_empty() { dt { (say!("rules-instructions")) } dd.typed { (definition.instructions) } }
                 dt { (say!("rules-owner")) } dd { (person_name(&definition.owner)) }
@@ -261,6 +272,7 @@ fn detail_fields(frame: &Frame, draft: &FormDraft) -> Markup {
             label { span { (say!("rules-name")) } input name="name" value=(draft.get("name")) maxlength="64" pattern="[!-~]+" required autocomplete="off"; }
             (draft.select("action", &say!("rules-action"), &actions().map(|(keyword, _, text)| (keyword, text))))
         }
+        div.halves { (priority_input(draft)) (draft.number_input("due-hours", &say!("call-up-rule-hours"), "0.01")) }
         (draft.text_area("reason", &say!("rules-reason"), MAX_TEXT_BYTES, true))
         (draft.text_area("instructions", &say!("rules-instructions-label"), MAX_TEXT_BYTES, false))
         (draft.select("unknown", &say!("rules-unknown"), &on_unknown_choices))
@@ -287,6 +299,17 @@ fn detail_fields(frame: &Frame, draft: &FormDraft) -> Markup {
 mod tests {
     use super::*;
     use crate::controls::draft;
+
+    #[test]
+    fn a_rule_can_set_only_a_priority_and_a_deadline() {
+        let rule = parse_definition(&draft(&[("action", "none"), ("priority", "5"), ("due-hours", "2.5")]));
+        let rule = rule.ok().unwrap();
+        assert_eq!(
+            (rule.action(), rule.priority, rule.due_within_ms),
+            (pb::Channel::Unspecified, 5, Some(9_000_000))
+        );
+        assert!(parse_definition(&draft(&[("due-hours", "3h")])).is_err());
+    }
 
     #[test]
     fn validity_includes_last_day_and_ignores_backtest_period() {

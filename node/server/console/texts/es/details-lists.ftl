@@ -9,3 +9,6 @@ detail-list-party-placeholder = un texto de relleno sustituye al nombre de un op
 detail-list-sum-read-as-cargo = el peso de la línea { $line } es igual a la suma de las filas anteriores y se leyó como más carga; si es un total, rotúlelo «Total»
 detail-list-sum-read-as-total = el peso de la línea { $line } es igual a la suma de las filas anteriores y se leyó como un total; si es carga, repita su número de contenedor
 detail-scan-orders-limit = como máximo { $max } órdenes de escaneo pueden esperar documentos; suba antes sus manifiestos
+detail-list-deadline-before-ready = se ignoró: es anterior a la hora en que el contenedor está listo
+detail-list-expected-priority = un número entero de 0 a 255, donde el más alto va primero
+detail-rule-deadline-range = indique un tiempo de 1 minuto a 30 días

@@ -8,3 +8,6 @@ detail-list-party-placeholder = une mention générique remplace le nom d’un o
 detail-list-sum-read-as-cargo = la masse de la ligne { $line } est égale à la somme des lignes précédentes, et a été lue comme une cargaison supplémentaire ; s’il s’agit d’un total, intitulez-la « Total »
 detail-list-sum-read-as-total = la masse de la ligne { $line } est égale à la somme des lignes précédentes, et a été lue comme un total ; s’il s’agit d’une cargaison, répétez son numéro de conteneur
 detail-scan-orders-limit = { $max } ordres de scan au plus peuvent attendre des documents ; téléversez d’abord leurs manifestes
+detail-list-deadline-before-ready = valeur ignorée : elle précède l’heure à laquelle le conteneur est prêt
+detail-list-expected-priority = un nombre entier de 0 à 255, le plus élevé passant d’abord
+detail-rule-deadline-range = indiquez une durée de 1 minute à 30 jours

@@ -8,6 +8,7 @@ use serde_json::json;
 use crate::cli::analysts::selection::{channel_label, format_sensors};
 use crate::cli::json::to_json;
 use crate::client::Cluster;
+use crate::duration::format_duration;
 use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout};
 use crate::output::Output;
@@ -75,11 +76,12 @@ fn render_table(rules: &[v1::TargetingRule], all: bool, layout: Layout) -> Strin
     }
     let rows = rules.iter().map(|rule| {
         let definition = definition(rule);
+        let effects = format_effects(&definition);
         vec![
             definition.name,
             format!("rule-{}", rule.number),
             state_label(rule),
-            channel_label(definition.action),
+            effects,
             rule.hits.to_string(),
             rule.examined.to_string(),
             rule.finds.to_string(),
@@ -97,6 +99,7 @@ fn render_details(rule: &v1::TargetingRule, layout: Layout) -> String {
     } else {
         "document check"
     };
+    let effects = format_effects(&definition);
     let results = format!("hits {}, examined {}, finds {}", rule.hits, rule.examined, rule.finds);
     layout.key_values(&[
         (
@@ -104,7 +107,7 @@ fn render_details(rule: &v1::TargetingRule, layout: Layout) -> String {
             format!("{} (rule-{}), {}", definition.name, rule.number, state_label(rule)),
         ),
         ("Condition", definition.expression),
-        ("Action", channel_label(definition.action)),
+        ("Action", effects),
         ("Extra sensors", format_sensors(&definition.sensors)),
         ("If unknown", on_unknown.to_owned()),
         ("Reason", definition.reason),
@@ -121,6 +124,18 @@ fn render_details(rule: &v1::TargetingRule, layout: Layout) -> String {
 
 fn definition(rule: &v1::TargetingRule) -> v1::RuleDefinition {
     rule.definition.clone().unwrap_or_default()
+}
+
+/// Lists a rule's control, priority and deadline.
+fn format_effects(definition: &v1::RuleDefinition) -> String {
+    let effects = [
+        (definition.action != i32::from(v1::Channel::Unspecified)).then(|| channel_label(definition.action)),
+        (definition.priority > 0).then(|| format!("priority {}", definition.priority)),
+        definition
+            .due_within_ms
+            .map(|ms| format!("due within {}", format_duration(ms))),
+    ];
+    Vec::from_iter(effects.into_iter().flatten()).join(", ")
 }
 
 fn state_label(rule: &v1::TargetingRule) -> String {

@@ -250,7 +250,7 @@ impl Ledger {
             return Err("its random draw is not this visit's draw under the logged key".to_owned());
         }
         let has_ground = |ground: &Ground| selection.grounds.contains(ground);
-        for (no, rule) in self.rules() {
+        for (no, rule) in self.selecting_rules() {
             let ground = Ground::Rule(no);
             let matches = rule.is_active(self.now)
                 && matches!(self.evaluate_condition(&rule.spec.condition, case), Evaluation::Match);

@@ -226,7 +226,7 @@ impl Ledger {
     }
 
     pub(super) fn matching_rules(&self, case: &Inspection) -> Vec<RuleNo> {
-        let active = self.rules().filter(|(_, rule)| rule.is_active(self.now));
+        let active = self.selecting_rules().filter(|(_, rule)| rule.is_active(self.now));
         let matching =
             active.filter(|(_, rule)| self.evaluate_condition(&rule.spec.condition, case) == Evaluation::Match);
         matching.map(|(no, _)| no).collect()

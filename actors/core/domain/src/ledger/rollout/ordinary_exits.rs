@@ -69,7 +69,7 @@ impl Ledger {
             ) || *blocker == Blocker::AwaitedInput
         };
         // A container without a manifest has no selection yet, so evaluate the rules here.
-        let matches_rule = self.rules().any(|(_, rule)| {
+        let matches_rule = self.selecting_rules().any(|(_, rule)| {
             rule.is_active(self.now) && matches!(self.evaluate_condition(&rule.spec.condition, case), Evaluation::Match)
         });
         let verdict = case.conclusion.as_ref().map(|conclusion| &conclusion.verdict);

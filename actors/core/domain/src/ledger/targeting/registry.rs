@@ -12,13 +12,16 @@ use crate::log::event::Event;
 use crate::log::outcome::Answer;
 use crate::screening::selection::Channel;
 use crate::screening::selection::draw::{PublicKey, is_public_key};
-use crate::screening::targeting::{ACTIVE_RULES_MAX, LISTS_MAX, ListVersion, RuleSpec};
+use crate::screening::targeting::{ACTIVE_RULES_MAX, DUE_WITHIN_RANGE_MS, LISTS_MAX, ListVersion, RuleSpec};
 
 impl Ledger {
     pub(super) fn add_rule(&self, spec: Arc<RuleSpec>) -> Result<Decision, Refusal> {
         let invalid = |field: &str, detail: Detail| refuse(RefusalReason::InvalidArgument, field, detail);
-        if spec.action == Channel::Release {
+        if spec.action == Channel::Release && (spec.urgency.is_none() || spec.selects()) {
             return invalid("action", detail!("rule-releases"));
+        }
+        if (spec.urgency.due_within_ms).is_some_and(|ms| !DUE_WITHIN_RANGE_MS.contains(&ms)) {
+            return invalid("due_within_ms", detail!("rule-deadline-range"));
         }
         if spec.sensors.iter().any(|sensor| !sensor.is_measured()) {
             return invalid("sensors", detail!("rule-manifest-as-sensor"));

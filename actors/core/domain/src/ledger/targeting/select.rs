@@ -71,7 +71,7 @@ impl Ledger {
         self.policy().is_some_and(|(_, policy)| policy.selection.is_some())
             || !self.targeting.watch_lists.is_empty()
             || self.has_partners()
-            || self.targeting.rules.values().any(|rule| !rule.has_ended(self.now))
+            || self.selecting_rules().any(|(_, rule)| !rule.has_ended(self.now))
     }
 
     /// Whether a container gets a selection once its manifest has been scored.
@@ -305,7 +305,7 @@ impl Ledger {
             Controls::for_channel(Channel::DocumentCheck),
             Controls::for_channel(Channel::Scan),
         );
-        for (no, rule) in self.rules().filter(|(_, rule)| rule.is_active(self.now)) {
+        for (no, rule) in self.selecting_rules().filter(|(_, rule)| rule.is_active(self.now)) {
             match self.evaluate_condition(&rule.spec.condition, case) {
                 Evaluation::Match => {
                     // Fall back to an examination if the combined sensors of all rules are unavailable, so that the

@@ -3,9 +3,10 @@
 use std::fmt;
 use std::sync::Arc;
 
-use super::Condition;
-use crate::base::codec::canonical;
+use super::{Condition, Urgency};
+use crate::base::codec::{Canonical, CodecError, Reader, canonical, put_tagged, take_tagged};
 use crate::base::id::{Digest, EntryNo, InspectionNo, ListName, Principal, RuleName, Timestamp};
+use crate::base::version::Version;
 use crate::freight::equipment::EquipmentId;
 use crate::screening::selection::draw::PublicKey;
 use crate::screening::selection::{Channel, Controls};
@@ -15,6 +16,8 @@ use crate::sensing::evidence::Modality;
 pub const ACTIVE_RULES_MAX: usize = 200;
 /// The maximum number of watch lists.
 pub const LISTS_MAX: usize = 32;
+/// Marks a rule's optional urgency. It precedes the name's length, whose first byte is smaller.
+const URGENCY_TAG: u8 = 0x80;
 
 /// The definition of a targeting rule.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -25,7 +28,7 @@ pub struct RuleSpec {
     pub source: String,
     /// The compiled condition.
     pub condition: Condition,
-    /// The control that a matching container gets. Must not be [`Channel::Release`].
+    /// The control that a matching container gets. [`Channel::Release`] means none, and requires an `urgency`.
     pub action: Channel,
     /// Additional sensors. If not empty, matching containers are scanned regardless of `action`.
     pub sensors: Vec<Modality>,
@@ -40,11 +43,57 @@ pub struct RuleSpec {
     pub until: Option<Timestamp>,
     /// The commitment (salted hash) that refers to the rule's reason and instructions for officers.
     pub note: Digest,
+    /// The priority and deadline of a matching container. From cluster version 8.
+    pub urgency: Urgency,
 }
 
-canonical!(struct RuleSpec { name, source, condition, action, sensors, review_unknown, owner, from, until, note });
+impl Canonical for RuleSpec {
+    fn put(&self, out: &mut Vec<u8>) {
+        put_tagged(URGENCY_TAG, &self.urgency, out);
+        self.name.put(out);
+        self.source.put(out);
+        self.condition.put(out);
+        self.action.put(out);
+        self.sensors.put(out);
+        self.review_unknown.put(out);
+        self.owner.put(out);
+        self.from.put(out);
+        self.until.put(out);
+        self.note.put(out);
+    }
+
+    fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
+        Ok(Self {
+            urgency: take_tagged(URGENCY_TAG, "urgency", from)?,
+            name: Canonical::take(from)?,
+            source: Canonical::take(from)?,
+            condition: Canonical::take(from)?,
+            action: Canonical::take(from)?,
+            sensors: Canonical::take(from)?,
+            review_unknown: Canonical::take(from)?,
+            owner: Canonical::take(from)?,
+            from: Canonical::take(from)?,
+            until: Canonical::take(from)?,
+            note: Canonical::take(from)?,
+        })
+    }
+}
 
 impl RuleSpec {
+    /// Returns whether a match needs a control. Otherwise the rule only affects the calling order.
+    pub fn selects(&self) -> bool {
+        self.action != Channel::Release || !self.sensors.is_empty()
+    }
+
+    pub(crate) fn min_version(&self) -> Version {
+        let oldest = if self.urgency.is_none() {
+            Version::V3
+        } else {
+            Version::V8
+        };
+        self.condition.min_version().max(oldest)
+    }
+
     /// The controls for a match.
     pub fn controls(&self) -> Controls {
         let mut controls = Controls::for_channel(self.action);

@@ -75,6 +75,24 @@ pub(crate) fn policy(selection: Option<SelectionPolicy>) -> Policy {
     }
 }
 
+/// Returns a rule for the containers from `country`.
+pub(crate) fn rule_for(country: &str, action: Channel) -> RuleSpec {
+    let (field, text) = (Expr::Field(Field::DispatchCountry), Expr::String(country.to_owned()));
+    RuleSpec {
+        name: format!("from-{country}").parse().unwrap(),
+        source: format!("container.dispatch_country == '{country}'"),
+        condition: Condition::new(Expr::Binary(BinaryOp::Equal, field.into(), text.into())).unwrap(),
+        action,
+        sensors: Vec::new(),
+        review_unknown: true,
+        urgency: Default::default(),
+        owner: "analyst".parse().unwrap(),
+        from: None,
+        until: None,
+        note: NOTE,
+    }
+}
+
 impl Port {
     pub(crate) fn at_version(version: Version, selection: Option<SelectionPolicy>) -> Self {
         let mut driver = LedgerDriver::at_version(version);
@@ -228,20 +246,7 @@ impl Port {
     }
 
     pub(crate) fn add_rule(&mut self, country: &str, action: Channel) -> CommandResult {
-        let (field, text) = (Expr::Field(Field::DispatchCountry), Expr::String(country.to_owned()));
-        let spec = RuleSpec {
-            name: format!("from-{country}").parse().unwrap(),
-            source: format!("container.dispatch_country == '{country}'"),
-            condition: Condition::new(Expr::Binary(BinaryOp::Equal, field.into(), text.into())).unwrap(),
-            action,
-            sensors: Vec::new(),
-            review_unknown: true,
-            owner: "analyst".parse().unwrap(),
-            from: None,
-            until: None,
-            note: NOTE,
-        };
-        self.targeting("analyst", TargetingCommand::AddRule(spec.into()))
+        self.targeting("analyst", TargetingCommand::AddRule(rule_for(country, action).into()))
     }
 
     pub(crate) fn hold(&mut self, container: &str) -> CommandResult {
