@@ -11,9 +11,8 @@ use portcullis_domain::schedule::CallUpWindow;
 
 use crate::outlook::{Outlook, waits_now};
 
-const MINUTE_MS: u64 = 60_000;
 /// A lane that cannot take work raises its alarm once a container has waited this long.
-const TOLERATED_WAIT_MS: u64 = 5 * MINUTE_MS;
+const TOLERATED_WAIT_MS: u64 = 5 * 60_000;
 
 /// Returns whether [`alarm_causes`] decides about this alarm.
 pub fn is_planning_alarm(key: &AlarmKey) -> bool {
@@ -23,11 +22,10 @@ pub fn is_planning_alarm(key: &AlarmKey) -> bool {
 /// Returns the alarms that a terminal should have.
 pub fn alarm_causes(workload: &Workload, outlook: &Outlook) -> BTreeMap<AlarmKey, Detail> {
     let (now, mut causes) = (workload.now, BTreeMap::new());
-    let misses = outlook.coming_misses(now);
-    if let Some(first) = misses.first().filter(|_| !workload.lanes.is_empty()) {
-        let (terminal, count) = (&workload.terminal, misses.len() as u64);
-        let minutes = first.deadline.millis_since(now) / MINUTE_MS;
-        let cause = detail!("outlook-misses-deadlines", terminal, count, minutes);
+    if outlook.missed.likely > 0 && !workload.lanes.is_empty() {
+        // The cause names no figures, because it stays as it was raised.
+        let terminal = &workload.terminal;
+        let cause = detail!("outlook-misses-deadlines", terminal);
         causes.insert(AlarmKey::Outlook(terminal.clone()), cause);
     }
     let mut waits_ms = workload

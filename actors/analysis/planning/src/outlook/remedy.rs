@@ -48,7 +48,13 @@ pub(super) fn try_remedies(workload: &Workload, runs: &[Run<'_>]) -> Vec<Remedy>
     let Some(last_miss) = runs[0].coming_misses().max() else {
         return Vec::new();
     };
-    let useful = workload.now..Timestamp(last_miss.0.next_multiple_of(STEP_MS));
+    // Another lane is of no use before a queue forms, or after the last missed deadline.
+    let first_wait = runs[0].first_wait().unwrap_or(workload.now);
+    let from = Timestamp(first_wait.0 - first_wait.0 % STEP_MS).max(workload.now);
+    let useful = from..Timestamp(last_miss.0.next_multiple_of(STEP_MS));
+    if useful.is_empty() {
+        return Vec::new();
+    }
     let mut remedies = candidates(workload, &useful);
     for remedy in &mut remedies {
         remedy.saved = Estimate::exact(saved(workload, remedy, &runs[0]));
@@ -80,9 +86,10 @@ impl Remedy {
 fn candidates(workload: &Workload, useful: &Range<Timestamp>) -> Vec<Remedy> {
     let mut all: Vec<(&WorkloadLane, Remedy)> = Vec::new();
     for lane in &workload.lanes {
-        let closures = lane.closures.iter().filter(|closure| closure.from < useful.end);
-        let openings =
-            closures.map(|closure| (closure_kind(lane, closure), closure.from..closure.until.min(useful.end)));
+        let openings = lane.closures.iter().filter_map(|closure| {
+            let period = closure.from.max(useful.start)..closure.until.min(useful.end);
+            (!period.is_empty()).then(|| (closure_kind(lane, closure), period))
+        });
         let changes = match lane.obstacle {
             Some(_) => vec![(RemedyKind::Repair, useful.clone())],
             None => openings.collect(),
@@ -130,24 +137,21 @@ fn closure_kind(lane: &WorkloadLane, closure: &LanePeriod) -> RemedyKind {
 
 /// Returns how many fewer deadlines are missed with the remedy than in `without`.
 fn saved(workload: &Workload, remedy: &Remedy, without: &Run<'_>) -> u64 {
-    let acts_at = workload
+    let reaction_ms = if without.pace == Pace::Slow { REACTION_MS } else { 0 };
+    let works_from = workload
         .now
-        .plus_millis(if without.pace == Pace::Slow { REACTION_MS } else { 0 });
+        .plus_millis(reaction_ms)
+        .clamp(remedy.period.start, remedy.period.end);
     let mut lanes = workload.lanes.clone();
     for lane in lanes.iter_mut().filter(|lane| lane.lane == remedy.lane) {
         if remedy.kind == RemedyKind::Repair {
-            (lane.obstacle, lane.working) = (None, lane.repaired.clone());
+            (lane.obstacle, lane.working, lane.free_at) = (None, lane.repaired.clone(), works_from);
         } else {
-            for closure in lane
+            let rest = lane
                 .closures
-                .iter_mut()
-                .filter(|closure| closure.from == remedy.period.start)
-            {
-                closure.from = remedy.period.end;
-            }
-        }
-        if remedy.period.start <= acts_at {
-            lane.free_at = lane.free_at.max(acts_at);
+                .iter()
+                .flat_map(|closure| closure.without(works_from..remedy.period.end));
+            lane.closures = rest.collect();
         }
     }
     let missed = Run::play(workload, &lanes, without.pace).coming_misses().count();

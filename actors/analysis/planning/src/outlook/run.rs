@@ -97,6 +97,11 @@ impl<'a> Run<'a> {
         self.lengths[..changes].last().map_or(0, |(_, length)| *length)
     }
 
+    /// Returns when a container first has to wait.
+    pub(super) fn first_wait(&self) -> Option<Timestamp> {
+        self.lengths.iter().find(|(_, length)| *length > 0).map(|(at, _)| *at)
+    }
+
     /// Returns when the queue is first empty after its greatest length, if there is a queue and it clears.
     pub(super) fn clears_at(&self) -> Option<Timestamp> {
         self.end_of_peak().filter(|at| *at < self.end())

@@ -173,6 +173,25 @@ fn each_kind_of_remedy_saves_what_the_other_lane_can_scan() {
     }
 }
 
+/// 60 deadlines an hour meet 80 passes an hour, and from 09:00 only 40, so at least 57 are lost.
+#[test]
+fn lasting_overload_loses_little_more_than_it_must_and_the_remedy_waits_for_the_queue() {
+    let lanes = vec![
+        lane(1, 90),
+        closed(lane(2, 90), 180, 540),
+        closed(lane(3, 90), 0, 1_440),
+    ];
+    let containers = (0..700).map(|no| (no, 120 + no as i64 / 2));
+    let containers = containers.map(|(no, ready)| container(no, ready, (no % 2 == 0).then_some(ready + 60)));
+    let outlook = Outlook::play(&workload(lanes, containers), Depth::Full);
+    assert!((57..=80).contains(&outlook.missed.likely), "{:?}", outlook.missed);
+    let opening = outlook.remedies.iter().find(|remedy| remedy.lane == LaneId(3)).unwrap();
+    assert_eq!(
+        (opening.period.start, opening.saved.likely),
+        (at(120), outlook.missed.likely)
+    );
+}
+
 #[test]
 fn only_lane_with_a_needed_sensor_is_the_remedy_among_many_faster_ones() {
     let mut lanes = Vec::from_iter((2..12).map(|id| closed(lane(id, 60 - id), 0, 1_440)));

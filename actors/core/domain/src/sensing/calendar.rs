@@ -71,6 +71,13 @@ impl LanePeriod {
     pub fn range(&self) -> Range<Timestamp> {
         self.from..self.until
     }
+
+    /// Returns its parts before and after `range`.
+    pub fn without(&self, range: Range<Timestamp>) -> impl Iterator<Item = Self> {
+        let (until, from) = (self.until.min(range.start), self.from.max(range.end));
+        let parts = [Self { until, ..self.clone() }, Self { from, ..self.clone() }];
+        parts.into_iter().filter(|part| part.from < part.until)
+    }
 }
 
 impl UtcOffsets {
@@ -157,15 +164,7 @@ impl LaneCalendar {
 
     /// Cuts a time out of the periods.
     fn clear(&mut self, range: Range<Timestamp>) {
-        let parts = std::mem::take(&mut self.periods).into_iter().flat_map(|period| {
-            let before = LanePeriod {
-                until: period.until.min(range.start),
-                ..period.clone()
-            };
-            let from = period.from.max(range.end);
-            [before, LanePeriod { from, ..period }]
-        });
-        self.periods = parts.filter(|part| part.from < part.until).collect();
+        self.periods = Vec::from_iter(self.periods.iter().flat_map(|period| period.without(range.clone())));
     }
 
     /// Returns the ends of `range`, and every time between them at which the lane may open or close.
