@@ -22,8 +22,9 @@ function swap(html) {
   template.innerHTML = html;
   for (const fresh of [...template.content.children]) {
     const old = document.getElementById(fresh.id);
-    // A click into a scrollable table focuses it, which must not stop its updates.
-    const focused = old?.querySelector(':focus:not(.wide), :focus-visible');
+    // A click into a scrollable table or on a folded list focuses it, which must not stop its updates.
+    const focused = old?.querySelector(':focus:not(.wide, .kept > summary), :focus-visible');
+    for (const list of fresh.querySelectorAll('details.kept')) list.open = document.getElementById(list.id)?.open;
     const busy = focused || old?.querySelector('details.switch[open]');
     if (old && !busy && !old.isEqualNode(fresh)) old.replaceWith(fresh);
   }

@@ -12,8 +12,8 @@ use crate::api_client::ApiClient;
 use crate::form::Fields;
 use crate::formatting::{container_number, person_name, time};
 use crate::frame::{
-    Frame, View, alarm_description, format_sentence, kind_and_subject, priority_badge, refusal_page, remedy,
-    request_id_field, status_message,
+    Frame, View, alarm_description, format_sentence, kind_and_subject, lanes_link, priority_badge, refusal_page,
+    remedy, request_id_field, status_message,
 };
 use crate::language::say;
 
@@ -203,6 +203,7 @@ fn render_alarm(frame: &Frame, alarm: &pb::Alarm, instruction: Option<&str>) -> 
             @if kind != "node" && !title.contains(&detail) && (alarm.times > 1 || crate::detail::translate_latest_cause(alarm).is_none()) { p.m lang=[alarm.facts.as_ref().and_then(crate::detail::translate).is_none().then_some("en")] { (detail) } }
             p {
                 (remedy(alarm))
+                @if let Some(address) = lanes_link(frame, alarm) { " " a href=(address) { (say!("outlook-open-page")) } }
                 @if !is_for_bill && matches!(kind, "radiation" | "exit" | "late" | "alone" | "transit" | "manifest" | "storage" | "scan") { " " a href=(format!("/log?find={subject_id}")) { (say!("open-the-case")) " " (container_number(subject_id)) } }
                 // Link to the search page, because the container's visit has usually ended by the time this alarm is
                 // read.

@@ -17,6 +17,7 @@ use portcullis_proto::v1::inspection_service_client::InspectionServiceClient;
 use portcullis_proto::v1::lane_service_client::LaneServiceClient;
 use portcullis_proto::v1::log_service_client::LogServiceClient;
 use portcullis_proto::v1::login_service_client::LoginServiceClient;
+use portcullis_proto::v1::planning_service_client::PlanningServiceClient;
 use portcullis_proto::v1::policy_service_client::PolicyServiceClient;
 use portcullis_proto::v1::practice_service_client::PracticeServiceClient;
 use portcullis_proto::v1::privacy_service_client::PrivacyServiceClient;
@@ -79,6 +80,11 @@ impl ApiClient {
 
     pub(crate) fn lanes(&self) -> LaneServiceClient<Self> {
         LaneServiceClient::new(self.clone())
+    }
+
+    /// Raises the message size limit, because each terminal's outlook can list 20,000 containers.
+    pub(crate) fn planning(&self) -> PlanningServiceClient<Self> {
+        PlanningServiceClient::new(self.clone()).max_decoding_message_size(32 << 20)
     }
 
     pub(crate) fn alarms(&self) -> AlarmServiceClient<Self> {

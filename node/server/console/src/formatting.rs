@@ -1,5 +1,7 @@
 //! Shared formatting for container numbers, times, probabilities and domain terms.
 
+use std::ops::Range;
+
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, ZonedDateTime};
 use maud::{Markup, html};
@@ -98,6 +100,17 @@ pub(crate) fn full_timestamp(at: u64) -> Markup {
 /// Formats the local time as `HH:MM`.
 pub(crate) fn time_of_day(at: u64) -> String {
     to_port_time(at).strftime("%H:%M").to_string()
+}
+
+/// Returns the times in `period` at which the port's clocks show a whole hour that is a multiple of `step`.
+pub(crate) fn whole_hours(period: Range<u64>, step: i8) -> Vec<u64> {
+    // Every zone's offset is a multiple of a quarter of an hour.
+    const QUARTER_MS: u64 = 15 * MINUTE_MS;
+    let quarters = (period.start.next_multiple_of(QUARTER_MS)..period.end).step_by(QUARTER_MS as usize);
+    Vec::from_iter(quarters.filter(|at| {
+        let local = to_port_time(*at);
+        local.minute() == 0 && local.hour() % step == 0
+    }))
 }
 
 /// Formats the local time as `HH:MM:SS`.

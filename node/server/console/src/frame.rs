@@ -12,7 +12,7 @@ use maud::{DOCTYPE, Markup, html};
 use portcullis_proto::v1 as pb;
 use tonic::{Code, Status};
 
-pub(crate) use self::banners::{alarm_description, kind_and_subject, priority_badge, remedy};
+pub(crate) use self::banners::{alarm_description, kind_and_subject, lanes_link, priority_badge, remedy};
 pub(crate) use self::navigation::{View, home_path};
 use crate::Backend;
 use crate::api_client::{ApiClient, is_outcome_unknown};
@@ -30,6 +30,7 @@ pub(crate) const STYLE: &str = concat!(
     include_str!("../assets/desk.css"),
     include_str!("../assets/reports.css"),
     include_str!("../assets/today.css"),
+    include_str!("../assets/outlook.css"),
     include_str!("../assets/viewer.css"),
     include_str!("../assets/station.css"),
     include_str!("../assets/gatehouse.css"),

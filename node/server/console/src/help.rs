@@ -24,6 +24,7 @@ fn content(frame: &Frame) -> Markup {
             say!("help-examining"),
         ),
         ("TargetingService/PlaceHold", "/targeting", say!("help-holding")),
+        ("PlanningService/ChangeLaneCalendar", "/lanes", say!("help-planning")),
         ("AlarmService/AcknowledgeAlarm", "/alarms", say!("help-alarms")),
         ("UploadService/PreviewDocument", "/uploads", say!("help-uploading")),
         ("UserService/InviteUser", "/people", say!("help-inviting")),

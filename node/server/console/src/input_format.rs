@@ -35,6 +35,28 @@ pub(crate) fn parse_datetime_ms(text: &str) -> Option<u64> {
     text.contains(':').then(|| to_unix_ms(text.parse().ok()?))?
 }
 
+/// Parses a `datetime-local` field into its first and last occurrence, which differ when the clocks go back. Rejects a
+/// time that the clocks skip.
+pub(crate) fn parse_datetime_occurrences(text: &str) -> Option<(u64, u64)> {
+    let local: DateTime = text.parse().ok().filter(|_| text.contains(':'))?;
+    let zone = port_time_zone();
+    let first = zone.to_ambiguous_timestamp(local).earlier().ok()?;
+    let last = zone.to_ambiguous_timestamp(local).later().ok()?;
+    let to_ms = |at: Timestamp| u64::try_from(at.as_millisecond()).ok();
+    to_ms(first)
+        .zip(to_ms(last))
+        .filter(|_| zone.to_datetime(first) == local)
+}
+
+/// Formats a time for a `datetime-local` field, to the minute.
+pub(crate) fn format_datetime_field(at: u64) -> String {
+    let at = i64::try_from(at)
+        .ok()
+        .and_then(|at| Timestamp::from_millisecond(at).ok());
+    let local = port_time_zone().to_datetime(at.unwrap_or_default());
+    local.strftime("%FT%R").to_string()
+}
+
 fn to_unix_ms(local: DateTime) -> Option<u64> {
     u64::try_from(port_time_zone().to_timestamp(local).ok()?.as_millisecond()).ok()
 }

@@ -1,27 +1,35 @@
-//! The lanes page: a live table with the status, queue, devices and node of each lane.
+//! The lanes page: the outlook, and a live table with the status, queue, devices and node of each lane.
 
+mod calendar;
+mod calling_order;
 mod duties;
 mod hosts;
 mod missed_checks;
+mod outlook;
+mod outlook_chart;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use axum::Router;
 use axum::extract::{Form, Path};
 use axum::response::{IntoResponse, Redirect, Response};
+use axum::routing::{get, post};
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::device::Kind;
 use portcullis_proto::v1::rollout_service_client::RolloutServiceClient;
 
-pub(crate) use self::duties::{DUTY_PATH, change_duty};
 pub(crate) use self::hosts::request_kill;
 use self::missed_checks::MissedChecks;
+pub(crate) use self::outlook::{OUTLOOK_METHOD, load_outlook};
+use crate::Backend;
 use crate::api_client::ApiClient;
+use crate::controls::notice;
 use crate::form::Fields;
 use crate::formatting::{
     container_number, format_duration, format_number, modality_label, person_name, short_modality_label,
 };
-use crate::frame::{Frame, View, load_error_page, refusal_page};
+use crate::frame::{Frame, View, format_sentence, load_error_page, refusal_page};
 use crate::language::say;
 
 /// The terminal of the lanes that `portcullis exercise` uses.
@@ -33,26 +41,47 @@ const CONTAINER_WIDTH: f64 = 64.0;
 /// A container's pass through the lane is highlighted once it exceeds the usual duration by this factor.
 const SLOW_PASS_FACTOR: f64 = 1.5;
 
-pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
+pub(crate) fn routes() -> Router<Backend> {
+    Router::new()
+        .route("/lanes", get(page))
+        .route("/live/lanes", get(live))
+        .route(calling_order::PAGE_PATH, get(calling_order::page))
+        .route(duties::DUTY_PATH, post(duties::change_duty))
+        .route("/lanes/{lane}/calendar", get(calendar::page).post(calendar::submit))
+        .route("/lanes/{lane}/{what}", post(apply_lane_action))
+}
+
+async fn page(api: ApiClient, frame: Frame) -> Response {
     let title = say!("lanes");
     let waivers = crate::targeting::scan_waivers(&api, &frame).await;
-    match overview(&api, &frame).await {
-        Ok(content) => frame.page(
-            View::Lanes,
-            &title,
-            "/live/lanes",
-            &html! { h1.vh { (title) } (content) (waivers) },
-        ),
+    match outlook_and_board(&api, &frame).await {
+        Ok((outlook, board)) => {
+            let content = html! {
+                h1.vh { (title) }
+                (notice((frame.query_param("done") == "remedy").then(|| say!("outlook-applied"))))
+                (outlook.unwrap_or_else(outlook::placeholder)) (board) (waivers)
+            };
+            frame.page(View::Lanes, &title, "/live/lanes", &content)
+        }
         Err(status) => load_error_page(&status),
     }
 }
 
-pub(crate) async fn live(api: ApiClient, frame: Frame) -> Response {
+async fn live(api: ApiClient, frame: Frame) -> Response {
     let waivers = crate::targeting::scan_waivers(&api, &frame).await;
-    match overview(&api, &frame).await {
-        Ok(content) => html! { (frame.live_fragments()) (content) (waivers) }.into_response(),
+    match outlook_and_board(&api, &frame).await {
+        Ok((outlook, board)) => {
+            html! { (frame.live_fragments()) (outlook.unwrap_or_default()) (board) (waivers) }.into_response()
+        }
         Err(status) => load_error_page(&status),
     }
+}
+
+async fn outlook_and_board(api: &ApiClient, frame: &Frame) -> Result<(Option<Markup>, Markup), tonic::Status> {
+    let listed = api.lanes().list_lanes(pb::ListLanesRequest::default()).await?;
+    let listed = listed.into_inner();
+    let board = overview(api, frame, &listed).await?;
+    Ok((outlook::section(api, frame, &listed.lanes).await, board))
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -75,7 +104,7 @@ impl LaneAction {
 }
 
 /// Opens or closes a lane, or sets its mode.
-pub(crate) async fn apply_lane_action(
+async fn apply_lane_action(
     api: ApiClient,
     frame: Frame,
     Path((lane, action)): Path<(u32, String)>,
@@ -138,9 +167,7 @@ fn name_if_monitored(scanner: pb::list_scanners_response::Scanner) -> Option<Str
     (scanner.heartbeat_age_ms.is_some() || scans_regularly).then_some(definition.name)
 }
 
-async fn overview(api: &ApiClient, frame: &Frame) -> Result<Markup, tonic::Status> {
-    let listed = api.lanes().list_lanes(pb::ListLanesRequest::default()).await?;
-    let listed = listed.into_inner();
+async fn overview(api: &ApiClient, frame: &Frame, listed: &pb::ListLanesResponse) -> Result<Markup, tonic::Status> {
     let request = pb::ListInspectionsRequest {
         stages: vec![pb::Stage::Assigned.into(), pb::Stage::InPass.into()],
         page_size: 500,
@@ -167,7 +194,7 @@ async fn overview(api: &ApiClient, frame: &Frame) -> Result<Markup, tonic::Statu
     Ok(html! {
         (hosts::summary(frame, &listed.lanes))
         div #wall {
-            (totals(frame, &listed))
+            (totals(frame, listed))
             @if listed.lanes.is_empty() { (empty_state()) } @else {
                 div.wide tabindex="0" role="group" aria-label=(say!("lanes")) {
                     table.wall aria-label=(say!("lanes")) {
@@ -193,14 +220,22 @@ async fn overview(api: &ApiClient, frame: &Frame) -> Result<Markup, tonic::Statu
     })
 }
 
-/// Returns the scans per hour that a lane achieves if containers pass back to back. Returns 0 if the lane is closed,
-/// receives no containers from the scheduler, or is used for exercises.
+/// Returns the scans per hour that a lane achieves if containers pass back to back, as measured or else as configured.
+/// Returns 0 if the lane is closed, receives no containers from the scheduler, or is used for exercises.
 fn hourly_capacity(lane: &pb::Lane) -> u32 {
     let scheduled = lane
         .definition
         .as_ref()
         .filter(|definition| lane.open && definition.scheduled && definition.terminal != EXERCISE_TERMINAL);
-    scheduled.map_or(0, |definition| 3_600 / definition.usual_pass_s.max(1))
+    scheduled.map_or(0, |definition| {
+        3_600 / lane.cycle_s.unwrap_or(definition.usual_pass_s).max(1)
+    })
+}
+
+/// Says in the user's language why an open lane cannot take work.
+fn obstacle_text(english: &str, facts: Option<&pb::Detail>) -> String {
+    let translated = facts.and_then(crate::detail::translate);
+    format_sentence(translated.as_deref().unwrap_or(english))
 }
 
 fn totals(frame: &Frame, listed: &pb::ListLanesResponse) -> Markup {
@@ -293,7 +328,8 @@ fn row(frame: &Frame, lane: &pb::Lane, board: &Board) -> Markup {
         .map(|_| elapsed_ms as f64 / usual_ms as f64);
     let faults = Vec::from_iter(lane.scanners.iter().filter_map(scanner_fault));
     let (missing_ids, drifting_ids) = (&lane.absent, &lane.adrift);
-    let is_ready = missing_ids.is_empty() && faults.is_empty();
+    let is_unable = !lane.obstacle.is_empty();
+    let is_ready = missing_ids.is_empty() && faults.is_empty() && !is_unable;
     let unknown = lane
         .scanners
         .iter()
@@ -311,6 +347,7 @@ fn row(frame: &Frame, lane: &pb::Lane, board: &Board) -> Markup {
         _ if !host_works => say!("board-unknown"),
         (_, _, Some(_)) => say!("scanning"),
         (_, false, None) => say!("closed"),
+        (_, true, None) if is_unable => say!("board-unable"),
         (_, true, None) if !is_ready => say!("lane-not-ready"),
         (_, true, None) => say!("free"),
     };
@@ -323,6 +360,7 @@ fn row(frame: &Frame, lane: &pb::Lane, board: &Board) -> Markup {
                 @if lane.node.is_none() { b.late { (state) } } @else if !host_works || (lane.open && !is_ready) { b.soon { (state) } } @else { (state) }
                 @if lane.observe_only { " " span.sim title=(say!("lane-observes-means")) { (say!("lane-observes")) } }
                 br; span.s.m { (definition.terminal) @if let Some(node) = lane.node { ", " (say!("on-node", node = node)) } }
+                @if let Some(change) = calendar::next_change(lane, frame.now()) { br; span.s { (change) } }
                 @for scanner in &lane.scanners { br; span.s.m { (scanner.name) } }
             }
             td.box {
@@ -344,12 +382,17 @@ fn row(frame: &Frame, lane: &pb::Lane, board: &Board) -> Markup {
                 // Until a lane calls a container up, it waits in a queue that all lanes of its terminal share.
                 div.s.m { (say!("board-waiting", count = lane.queued, terminal = &definition.terminal)) }
             }
-            td.nw.rate { (lane.scanned) @if capacity > 0 { " " span.s.m { (say!("of", count = capacity)) } (utilization_bar(lane.scanned, capacity)) } }
+            td.nw.rate {
+                (lane.scanned)
+                @if capacity > 0 { " " span.s.m { (say!("of", count = capacity)) } (utilization_bar(lane.scanned, capacity)) }
+                @if let Some(cycle_s) = lane.cycle_s { div.s.m title=(say!("board-cycle-means")) { (say!("board-cycle", seconds = cycle_s)) } }
+            }
             td.s.health {
                 @if !host_works { b.soon { (say!("board-unknown")) } " " }
                 @else if !unknown.is_empty() { b.soon { (say!("board-devices-unknown", devices = unknown.join(", "))) } " " }
                 @else if definition.devices.is_empty() && lane.scanners.is_empty() { b.soon { (say!("board-no-devices")) } }
                 @else if is_ready && drifting.is_empty() { span.m { (say!("all-fine")) } }
+                @if is_unable { div.soon { (obstacle_text(&lane.obstacle, lane.obstacle_facts.as_ref())) } }
                 @if !missing_ids.is_empty() {
                     span class=(if definition.scheduled { "late" } else { "m" })
                         { (say!("missing", devices = device_labels(&definition, missing_ids))) } " "
@@ -361,6 +404,9 @@ fn row(frame: &Frame, lane: &pb::Lane, board: &Board) -> Markup {
             td.act {
                 @if frame.may_call("LaneService/OpenLane") { (open_close_form(frame, lane, definition.lane)) }
                 @if frame.may_call("RolloutService/SetLaneMode") { (mode_form(frame, lane, definition.lane)) }
+                @if calendar::has_calendars(frame) {
+                    a href=(calendar::page_path(definition.lane)) aria-label=(say!("calendar-title", lane = definition.lane.to_string())) { (say!("calendar")) }
+                }
             }
         }
     }
@@ -542,6 +588,21 @@ mod tests {
         ] {
             assert!(page.contains(text), "{text}: {page}");
         }
+    }
+
+    #[test]
+    fn a_row_says_why_an_open_lane_cannot_work_and_shows_its_measured_rate() {
+        let mut lane = pb::Lane {
+            obstacle: "it has no weighbridge".to_owned(),
+            cycle_s: Some(75),
+            ..lane_on(1, 2)
+        };
+        lane.definition.as_mut().unwrap().scheduled = true;
+        let page = render(&three_nodes(&[]), &lane);
+        for text in ["Cannot take work", "It has no weighbridge.", "of 48", "Measured: 75 s"] {
+            assert!(page.contains(text), "{text}: {page}");
+        }
+        assert!(!page.contains("All OK") && !page.contains("Idle"), "{page}");
     }
 
     #[test]

@@ -15,8 +15,8 @@
 //! | `first_steps` | a new administrator's start page |
 //! | `language` | localization; the messages are in `texts/` |
 //! | `training_report` | translates the worker's report for each reader |
-//! | `today`, `lanes`, `queue`, `case`, `cluster`, `policies`, `log`, `alarms` | one view each |
-//! | `examinations`, `targeting`, `search`, `reports`, `vessels`, `bills`, `recovery` | one area each, with its own routes |
+//! | `today`, `queue`, `case`, `cluster`, `policies`, `log`, `alarms` | one view each |
+//! | `lanes`, `examinations`, `targeting`, `search`, `reports`, `vessels`, `bills`, `recovery` | one area each, with its own routes |
 //! | `uploads`, `multipart` | uploading lists, scans, gate-outs and watch lists; forms with files |
 //! | `jobs` | scanners and backups; policy training; the share of images that a second analyst reads |
 //! | `mail` | the settings for e-mail about urgent alarms |
@@ -26,6 +26,7 @@
 //! | `pilot` | a pilot's checklist, the results of the port's existing process, and the switch to enforcement |
 //! | `practice` | practice for officers on completed cases |
 //! | `verdict`, `score_breakdown` | a case's localized headline, and its score breakdown |
+//! | `call_up` | a waiting container's window, priority and deadline |
 //! | `changes` | changes to a case since its page was opened |
 //! | `gate` | a case's open release conditions |
 //! | `gatehouse`, `qr_code` | the guard's page, and the slip that a driver shows there |
@@ -49,6 +50,7 @@ mod api_client;
 mod assets;
 mod bills;
 mod browser;
+mod call_up;
 mod case;
 mod catalogue;
 mod changes;
@@ -143,10 +145,7 @@ pub fn router(backend: Backend) -> Router {
         .route(first_steps::PAGE_PATH, get(first_steps::page))
         .route("/today", get(today::page))
         .route("/live/today", get(today::live))
-        .route("/lanes", get(lanes::page))
-        .route("/lanes/{lane}/{what}", post(lanes::apply_lane_action))
-        .route(lanes::DUTY_PATH, post(lanes::change_duty))
-        .route("/live/lanes", get(lanes::live))
+        .merge(lanes::routes())
         .route("/queue", get(queue::page))
         .route("/live/queue", get(queue::live))
         .merge(case::routes())

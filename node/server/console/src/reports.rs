@@ -1,7 +1,7 @@
 //! Reports: their console pages, and the same content as HTML, CSV and JSON files.
 
 mod cells;
-mod chart;
+pub(crate) mod chart;
 mod csv;
 mod html;
 mod json;
@@ -32,8 +32,9 @@ use crate::input_format;
 use crate::language::say;
 
 /// Each report kind with its name in URLs and file names.
-const KINDS: [(pb::ReportKind, &str); 7] = [
+const KINDS: [(pb::ReportKind, &str); 8] = [
     (pb::ReportKind::Kpi, "kpi"),
+    (pb::ReportKind::Shift, "shift"),
     (pb::ReportKind::Fairness, "fairness"),
     (pb::ReportKind::Analysts, "analysts"),
     (pb::ReportKind::Agreement, "agreement"),
@@ -53,8 +54,16 @@ const COMPARISON_FIELDS: [&str; 5] = [
 
 pub(crate) fn routes() -> Router<Backend> {
     Router::new()
-        .route("/reports", get(|| async { Redirect::to("/reports/kpi") }))
+        .route("/reports", get(first_report))
         .route("/reports/{name}", get(page))
+}
+
+/// A port operator may not read the key figures.
+async fn first_report(frame: Frame) -> Redirect {
+    match !frame.has_customs_role() && frame.may_call("LaneService/CloseLane") {
+        true => Redirect::to("/reports/shift"),
+        false => Redirect::to("/reports/kpi"),
+    }
 }
 
 async fn page(
@@ -75,7 +84,7 @@ async fn page(
     let rendered = match Box::pin(fetch(api, kind, &draft, now)).await {
         Ok(report) => match download(&report, name, draft.get("format")) {
             Ok(Some(file)) => return file,
-            Ok(None) => Ok(html! { (download_links(name, &draft)) (html::body(&report, html::OutputTarget::Console)) }),
+            Ok(None) => Ok(html! { (period::shift_links(kind, &report)) (download_links(name, &draft)) (html::body(&report, html::OutputTarget::Console)) }),
             Err(problem) => Err(problem),
         },
         Err(problem) => Err(problem),
@@ -128,7 +137,7 @@ fn build_request(kind: pb::ReportKind, draft: &FormDraft, now: u64) -> Result<pb
     Ok(pb::GetReportRequest {
         kind: kind.into(),
         since_ms,
-        until_ms,
+        until_ms: until_ms.or(period::shift_end_ms(draft)?),
         compare_since_ms,
         compare_until_ms,
         lanes: parse_list("lanes"),
@@ -157,7 +166,7 @@ fn download(report: &pb::Report, name: &str, format: &str) -> Result<Option<Resp
 
 fn download_links(name: &str, draft: &FormDraft) -> Markup {
     let link = |format: &str| {
-        let fields = ["period", "since", "until", "shifts"]
+        let fields = ["period", "since", "until", "before", "shifts"]
             .into_iter()
             .chain(COMPARISON_FIELDS);
         let mut query: Vec<_> = fields.map(|field| (field, draft.get(field))).collect();
@@ -175,6 +184,7 @@ fn download_links(name: &str, draft: &FormDraft) -> Markup {
 fn tab_label(kind: pb::ReportKind) -> String {
     match kind {
         pb::ReportKind::Kpi | pb::ReportKind::Today | pb::ReportKind::Unspecified => say!("reports-kpi"),
+        pb::ReportKind::Shift => say!("reports-shift"),
         pb::ReportKind::Fairness => say!("reports-fairness"),
         pb::ReportKind::Transparency => say!("reports-transparency"),
         pb::ReportKind::Compliance => say!("reports-compliance"),

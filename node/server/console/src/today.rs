@@ -12,6 +12,7 @@ use crate::api_client::ApiClient;
 use crate::controls::{VESSEL_CALL_PATH, case_link, forbidden, url_with_query};
 use crate::formatting::{format_duration, format_number, time, vessel_call_name};
 use crate::frame::{Frame, View, load_error_page, status_message};
+use crate::lanes::{OUTLOOK_METHOD, load_outlook};
 use crate::language::{phrase, say};
 
 const READ_METHOD: &str = "TargetingService/GetSelectionStatus";
@@ -28,6 +29,8 @@ struct CurrentState {
     budget: pb::GetSelectionStatusResponse,
     calls: pb::ListVesselCallsResponse,
     reading_room: pb::GetReadingRoomResponse,
+    /// Empty if the user may not read it, or if it is unavailable.
+    outlook: pb::GetOutlookResponse,
 }
 
 /// Statistics for the last seven days, read from the search index. The index can be unavailable independently of the
@@ -87,7 +90,16 @@ async fn load_current_state(api: &ApiClient, frame: &Frame) -> Result<CurrentSta
         let request = pb::GetReadingRoomRequest::default();
         reading_room = api.reading_room().get_reading_room(request).await?.into_inner();
     }
+    let mut outlook = pb::GetOutlookResponse::default();
+    if frame.may_call(OUTLOOK_METHOD) {
+        let request = pb::GetOutlookRequest {
+            brief: true,
+            ..Default::default()
+        };
+        outlook = load_outlook(api.clone(), request).await.unwrap_or_default();
+    }
     Ok(CurrentState {
+        outlook,
         cases,
         pending_approvals: requests.into_inner().approvals,
         budget,
@@ -181,13 +193,44 @@ fn tiles(frame: &Frame, current: &CurrentState, week: &WeekStats) -> Markup {
         finds_tile(week),
         release_time_tile(week),
     ];
+    let queues = [lane_queue_tile(&current.outlook), unread_tile(&current.reading_room)];
     html! {
         div #today {
             @if let Some(status) = &week.error { p.caution role="status" { (say!("today-no-trends")) " " (status_message(status)) } }
             @else if !frame.may_call(REPORT_METHOD) { p.m { (say!("today-no-reports")) } }
-            div.tiles { @for tile in unread_tile(&current.reading_room).into_iter().chain(tiles) { (tile.show()) } }
+            div.tiles { @for tile in queues.into_iter().flatten().chain(tiles) { (tile.show()) } }
         }
     }
+}
+
+/// Builds the tile for the containers that wait for a lane. Returns `None` if the port has no lane.
+fn lane_queue_tile(outlook: &pb::GetOutlookResponse) -> Option<Tile> {
+    let (terminals, now) = (&outlook.terminals, outlook.now_ms);
+    let longest_wait_ms = terminals.iter().map(|terminal| terminal.longest_wait_ms).max()?;
+    let total = |count: fn(&pb::TerminalOutlook) -> u64| terminals.iter().map(count).sum::<u64>();
+    let missed = total(|terminal| terminal.missed_count.unwrap_or_default().likely);
+    let overdue = total(|terminal| terminal.overdue.into());
+    let left_over = total(|terminal| terminal.left_over.unwrap_or_default().likely);
+    let clear_times = terminals.iter().filter_map(|terminal| terminal.clears_at_ms);
+    Some(Tile {
+        id: "lanes",
+        title: say!("today-lanes"),
+        link: "/lanes".to_owned(),
+        value: format_number(total(|terminal| terminal.waiting.into())),
+        unit: say!("today-lanes-unit"),
+        alert: match (missed, overdue) {
+            (0, 0) => None,
+            (0, _) => Some(phrase!("outlook-overdue", count = overdue)),
+            _ => Some(phrase!("outlook-will-miss", count = missed)),
+        },
+        details: html! {
+            p { (say!("today-lanes-longest", time = format_duration(longest_wait_ms))) }
+            p { (say!("today-lanes-expected", count = total(|terminal| terminal.expected.into()))) }
+            @if left_over > 0 { p { (say!("outlook-left-over", count = left_over)) } }
+            @else if let Some(at) = clear_times.map(|at| at.likely).max() { p { (phrase!("outlook-clears", time = time(at, now))) } }
+        },
+        trend: Markup::default(),
+    })
 }
 
 /// Builds the tile for unread scans. Returns `None` if the port has no reading room.
@@ -469,6 +512,33 @@ mod tests {
                 .map(|(_, summary)| summary.id.as_str()),
         );
         assert_eq!(due, ["late", "tomorrow", "undated"]);
+    }
+
+    #[test]
+    fn the_lane_queue_gets_an_edge_when_deadlines_will_be_missed() {
+        assert!(lane_queue_tile(&pb::GetOutlookResponse::default()).is_none());
+        for missed in [0, 7] {
+            let terminal = pb::TerminalOutlook {
+                waiting: 253,
+                missed_count: Some(pb::Estimate {
+                    likely: missed,
+                    ..Default::default()
+                }),
+                ..Default::default()
+            };
+            let outlook = pb::GetOutlookResponse {
+                terminals: vec![terminal; 2],
+                ..Default::default()
+            };
+            let rendered = lane_queue_tile(&outlook).unwrap().show().into_string();
+            assert!(rendered.contains("<b>506</b>"), "{rendered}");
+            assert_eq!(rendered.contains("attention"), missed > 0, "{rendered}");
+            assert_eq!(
+                rendered.contains("14 deadlines will be missed"),
+                missed > 0,
+                "{rendered}"
+            );
+        }
     }
 
     #[test]

@@ -57,7 +57,7 @@ pub(super) fn status_banners(frame: &Frame) -> Markup {
             @if let Some((alarm, more)) = unacknowledged.split_first() {
                 section.alarms role="status" aria-label=(say!("alarms")) {
                     (priority_badge(alarm))
-                    a.first-alarm href=(format!("/alarms#{}", alarm.name)) { b { (alarm_description(alarm)) } " " (remedy(alarm)) }
+                    a.first-alarm href=(lanes_link(frame, alarm).unwrap_or_else(|| format!("/alarms#{}", alarm.name))) { b { (alarm_description(alarm)) } " " (remedy(alarm)) }
                     // `returned_at_ms` is the time at which the alarm's cause cleared.
                     @if alarm.returned_at_ms.is_none() {
                         span.m.nw.roomy { (say!("for-so-long", time = format_duration(frame.now().saturating_sub(alarm.raised_at_ms)))) }
@@ -116,6 +116,16 @@ fn other_node_links(frame: &Frame) -> Markup {
 /// Splits an alarm's name into its kind and subject.
 pub(crate) fn kind_and_subject(alarm: &pb::Alarm) -> (&str, &str) {
     alarm.name.split_once(':').unwrap_or((&alarm.name, ""))
+}
+
+/// Returns the place on the lanes page where an open alarm is dealt with, if it has one and the user may go there.
+pub(crate) fn lanes_link(frame: &Frame, alarm: &pb::Alarm) -> Option<String> {
+    match kind_and_subject(alarm) {
+        _ if alarm.returned_at_ms.is_some() || !frame.may_call("LaneService/ListLanes") => None,
+        ("outlook", _) => Some("/lanes".to_owned()),
+        ("unable", lane) => Some(format!("/lanes#lane-{lane}")),
+        _ => None,
+    }
 }
 
 fn priority_level(alarm: &pb::Alarm) -> u8 {
@@ -190,6 +200,8 @@ pub(crate) fn remedy(alarm: &pb::Alarm) -> String {
         "disk" => say!("remedy-disk"),
         "store" => say!("remedy-store"),
         "lane" => say!("remedy-lane"),
+        "outlook" => say!("remedy-outlook"),
+        "unable" => say!("remedy-unable"),
         "alone" => say!("remedy-alone"),
         "lost" | "lost-personal" => say!("remedy-lost"),
         "archive" => say!("remedy-archive"),
@@ -233,6 +245,24 @@ mod tests {
             rendered.contains("Lane 9001 is observe-only.") && !rendered.contains("/pilot"),
             "{rendered}"
         );
+    }
+
+    #[test]
+    fn open_planning_alarms_lead_to_the_lanes_page() {
+        let mut frame = Frame::for_test("person/olga", &["LaneService/ListLanes"]);
+        for (name, returned_at_ms, address) in [
+            ("outlook:T1", None, "/lanes"),
+            ("unable:3", None, "/lanes#lane-3"),
+            ("unable:3", Some(5), "/alarms#unable:3"),
+        ] {
+            frame.alarms = vec![pb::Alarm {
+                name: name.to_owned(),
+                returned_at_ms,
+                ..pb::Alarm::default()
+            }];
+            let rendered = status_banners(&frame).into_string();
+            assert!(rendered.contains(&format!("href=\"{address}\"")), "{rendered}");
+        }
     }
 
     #[test]

@@ -13,9 +13,9 @@ use crate::formatting::{person_name, time};
 use crate::frame::{Frame, refusal_page};
 use crate::language::say;
 
-pub(crate) const DUTY_PATH: &str = "/lanes/duty";
+pub(super) const DUTY_PATH: &str = "/lanes/duty";
 
-pub(crate) async fn change_duty(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(String, String)>>) -> Response {
+pub(super) async fn change_duty(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(String, String)>>) -> Response {
     let fields = Fields(fields);
     // A request id in the form would change it with every live update. Repeating any of the actions is harmless.
     let request_id = format!("duty-{:032x}", rand::random::<u128>());

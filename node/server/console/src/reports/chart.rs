@@ -1,4 +1,5 @@
-//! Charts of a report's tables, as SVG. Positions are percentages, so a chart fills any width and its text keeps its size.
+//! Bar and line charts as SVG, for reports and the outlook. Positions are percentages, so a chart fills any width and its
+//! text keeps its size.
 
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
@@ -17,7 +18,7 @@ const BAR_HEIGHT_PX: usize = 14;
 const LINE_CHART_HEIGHT_PX: usize = 180;
 
 /// A value, and the lower and upper bound of its interval if it has one.
-type Point = (f64, Option<(f64, f64)>);
+pub(crate) type Point = (f64, Option<(f64, f64)>);
 
 struct Series<'a> {
     title: &'a str,
@@ -26,16 +27,29 @@ struct Series<'a> {
 }
 
 /// A linear scale that includes zero and ends at round numbers.
-struct Axis {
+pub(crate) struct Axis {
     low: f64,
     high: f64,
     step: f64,
     unit: pb::ReportUnit,
 }
 
+/// Curves over a shared horizontal axis, each with a band for its intervals. Positions go from 0 to 100.
+pub(crate) struct LineChart<'a> {
+    /// The horizontal position of each curve's first point, second point, and so on.
+    pub(crate) positions: Vec<f64>,
+    /// The labels of the horizontal axis. A narrow screen shows only the first and the last.
+    pub(crate) labels: Vec<(f64, String)>,
+    pub(crate) curves: Vec<&'a [Option<Point>]>,
+    pub(crate) has_dots: bool,
+    /// SVG elements behind the grid.
+    pub(crate) background: Markup,
+}
+
 impl Axis {
-    fn fit(series: &[Series<'_>], unit: pb::ReportUnit) -> Option<Self> {
-        let points = series.iter().flat_map(|dataset| dataset.points.iter().flatten());
+    /// Returns `None` if all values are zero or missing.
+    pub(crate) fn fit(curves: &[&[Option<Point>]], unit: pb::ReportUnit) -> Option<Self> {
+        let points = curves.iter().flat_map(|curve| curve.iter().flatten());
         let values = points.flat_map(|(value, interval)| {
             let (low, high) = interval.unwrap_or((*value, *value));
             [*value, low, high]
@@ -102,22 +116,27 @@ pub(super) fn chart(section: &pb::ReportSection) -> Option<Markup> {
             points: rows.iter().map(point).collect(),
         });
     }
-    let axis = Axis::fit(&series, unit)?;
+    let curves = Vec::from_iter(series.iter().map(|dataset| &dataset.points[..]));
+    let axis = Axis::fit(&curves, unit)?;
     let drawing = match chart.time_series && rows.len() > 1 {
-        true => line_chart(rows, &series, &axis),
+        true => line_chart(rows, curves).render(&axis),
         false => bar_chart(rows, &series, &axis),
     };
     Some(html! {
         figure.plot {
             figcaption {
                 @for (index, dataset) in series.iter().enumerate() {
-                    span.key { svg width="12" height="10" aria-hidden="true" { rect class=(series_class(index)) width="12" height="10" {} } (localize(dataset.title, &section.columns[dataset.column].title_facts)) }
+                    (legend_key(index, &html! { (localize(dataset.title, &section.columns[dataset.column].title_facts)) }))
                 }
                 @if rows.len() < section.rows.len() { span.m { (say!("report-chart-first-rows", shown = rows.len(), all = section.rows.len())) } }
             }
             div role="img" aria-label=(say!("report-chart", title = localize(&section.title, &section.title_facts).plain)) { (drawing) }
         }
     })
+}
+
+pub(crate) fn legend_key(series: usize, title: &Markup) -> Markup {
+    html! { span.key { svg width="12" height="10" aria-hidden="true" { rect class=(series_class(series)) width="12" height="10" {} } (title) } }
 }
 
 /// Returns the text shown instead of a bar for a non-numeric cell.
@@ -132,7 +151,7 @@ fn series_class(series: usize) -> String {
     format!("series{series}")
 }
 
-fn percent(position: f64) -> String {
+pub(crate) fn percent(position: f64) -> String {
     format!("{position:.2}%")
 }
 
@@ -177,61 +196,78 @@ fn bar_chart(rows: &[pb::ReportRow], series: &[Series<'_>], axis: &Axis) -> Mark
     }
 }
 
-fn line_chart(rows: &[pb::ReportRow], series: &[Series<'_>], axis: &Axis) -> Markup {
+/// Spaces two or more rows evenly.
+fn line_chart<'a>(rows: &[pb::ReportRow], curves: Vec<&'a [Option<Point>]>) -> LineChart<'a> {
     let last = rows.len() - 1;
-    let x = |index: usize| 100.0 * index as f64 / last as f64;
-    let y = |value: f64| 100.0 - axis.position(value);
-    let xy = |index: usize, value: f64| format!("{:.2},{:.2}", x(index), y(value));
-    // A gap in the data is a gap in the line.
-    let line = |dataset: &Series<'_>| {
-        let steps = dataset.points.iter().enumerate().filter_map(|(index, point)| {
-            let continues_line = index > 0 && dataset.points[index - 1].is_some();
-            Some(format!(
-                "{}{}",
-                if continues_line { 'L' } else { 'M' },
-                xy(index, (*point)?.0)
-            ))
-        });
-        steps.collect::<String>()
-    };
-    let band = |dataset: &Series<'_>| {
-        let pairs = dataset.points.windows(2).enumerate().filter_map(|(index, pair)| {
-            let (left, right) = (pair[0]?.1?, pair[1]?.1?);
-            let corners = [
-                xy(index, left.0),
-                xy(index, left.1),
-                xy(index + 1, right.1),
-                xy(index + 1, right.0),
-            ];
-            Some(format!("M{}Z", corners.join("L")))
-        });
-        pairs.collect::<String>()
-    };
+    let positions = Vec::from_iter((0..=last).map(|index| 100.0 * index as f64 / last as f64));
     let mut labelled_rows = vec![0, last / 2, last];
     labelled_rows.dedup();
-    html! {
-        div.curves {
-            svg width="100%" height=(LINE_CHART_HEIGHT_PX) {
-                @for (position, label) in axis.ticks() {
-                    line.k0 x2="100%" y1=(percent(100.0 - position)) y2=(percent(100.0 - position)) {}
-                    text x="-6" y=(percent(100.0 - position)) dy="4" text-anchor="end" { (label) }
-                }
-                svg viewBox="0 0 100 100" preserveAspectRatio="none" {
-                    @for (number, dataset) in series.iter().enumerate() {
-                        path class=(format!("band {}", series_class(number))) d=(band(dataset)) {}
-                        path class=(format!("curve {}", series_class(number))) d=(line(dataset)) vector-effect="non-scaling-stroke" {}
+    let labels = labelled_rows.into_iter();
+    LineChart {
+        labels: Vec::from_iter(labels.map(|index| (positions[index], rows[index].title.clone()))),
+        positions,
+        curves,
+        has_dots: true,
+        background: Markup::default(),
+    }
+}
+
+impl LineChart<'_> {
+    pub(crate) fn render(&self, axis: &Axis) -> Markup {
+        html! {
+            div.curves {
+                svg width="100%" height=(LINE_CHART_HEIGHT_PX) {
+                    (self.background)
+                    @for (position, label) in axis.ticks() {
+                        line.k0 x2="100%" y1=(percent(100.0 - position)) y2=(percent(100.0 - position)) {}
+                        text x="-6" y=(percent(100.0 - position)) dy="4" text-anchor="end" { (label) }
                     }
-                }
-                @for (number, dataset) in series.iter().enumerate() {
-                    @for (index, point) in dataset.points.iter().enumerate() {
-                        @if let Some((value, _)) = point { circle class=(series_class(number)) cx=(percent(x(index))) cy=(percent(y(*value))) r="2" {} }
+                    svg viewBox="0 0 100 100" preserveAspectRatio="none" {
+                        @for (number, curve) in self.curves.iter().enumerate() {
+                            path class=(format!("band {}", series_class(number))) d=(self.band(curve, axis)) {}
+                            path class=(format!("curve {}", series_class(number))) d=(self.line(curve, axis)) vector-effect="non-scaling-stroke" {}
+                        }
                     }
-                }
-                @for index in labelled_rows {
-                    text.roomy[index != 0 && index != last] x=(percent(x(index))) y="100%" dy="18" text-anchor=(text_anchor(x(index))) { (rows[index].title) }
+                    @for (number, curve) in self.curves.iter().enumerate().filter(|_| self.has_dots) {
+                        @for (x, point) in self.positions.iter().zip(*curve) {
+                            @if let Some((value, _)) = point { circle class=(series_class(number)) cx=(percent(*x)) cy=(percent(100.0 - axis.position(*value))) r="2" {} }
+                        }
+                    }
+                    @for (index, (x, label)) in self.labels.iter().enumerate() {
+                        text.roomy[index != 0 && index + 1 != self.labels.len()] x=(percent(*x)) y="100%" dy="18" text-anchor=(text_anchor(*x)) { (label) }
+                    }
                 }
             }
         }
+    }
+
+    fn coordinates(&self, index: usize, value: f64, axis: &Axis) -> String {
+        format!("{:.2},{:.2}", self.positions[index], 100.0 - axis.position(value))
+    }
+
+    /// Returns the path of a curve. A gap in the data is a gap in the line.
+    fn line(&self, curve: &[Option<Point>], axis: &Axis) -> String {
+        let steps = curve.iter().enumerate().filter_map(|(index, point)| {
+            let continues_line = index > 0 && curve[index - 1].is_some();
+            let command = if continues_line { 'L' } else { 'M' };
+            Some(format!("{command}{}", self.coordinates(index, (*point)?.0, axis)))
+        });
+        steps.collect()
+    }
+
+    fn band(&self, curve: &[Option<Point>], axis: &Axis) -> String {
+        let pairs = curve.windows(2).enumerate().filter_map(|(index, pair)| {
+            let (left, right) = (pair[0]?.1?, pair[1]?.1?);
+            let corners = [
+                (index, left.0),
+                (index, left.1),
+                (index + 1, right.1),
+                (index + 1, right.0),
+            ];
+            let corners = corners.map(|(index, value)| self.coordinates(index, value, axis));
+            Some(format!("M{}Z", corners.join("L")))
+        });
+        pairs.collect()
     }
 }
 
@@ -243,12 +279,8 @@ mod tests {
     use crate::reports::sample_report;
 
     fn axis(values: &[f64], unit: pb::ReportUnit) -> Option<Axis> {
-        let series = Series {
-            title: "",
-            column: 0,
-            points: values.iter().map(|value| Some((*value, None))).collect(),
-        };
-        Axis::fit(&[series], unit)
+        let points = Vec::from_iter(values.iter().map(|value| Some((*value, None))));
+        Axis::fit(&[&points[..]], unit)
     }
 
     #[test]
