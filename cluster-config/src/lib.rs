@@ -1,4 +1,4 @@
-//! Loads a node's TOML configuration into validated domain types. Also parses policy and drill files.
+//! Loads a node's TOML configuration into validated domain types. Also parses policy, drill and port files.
 //!
 //! The configuration has four layers, each overriding the previous one: defaults, the file, environment variables
 //! (`PORTCULLIS_RAFT__HEARTBEAT_MS=100`) and command-line overrides (`--set raft.heartbeat_ms=100`). Unknown keys are
@@ -24,6 +24,7 @@ mod origin;
 mod overlay;
 mod peer_address;
 mod policy_file;
+mod port_file;
 mod reference;
 mod schema;
 mod shape;
@@ -48,6 +49,10 @@ pub use peer_address::PeerAddress;
 pub use policy_file::{
     PolicyFile, PolicyFileError, all_detectors_policy, percent_to_ppm, policy_from_toml, policy_to_toml,
     selective_policy, shipped_models,
+};
+pub use port_file::{
+    CargoKind, ListedArrival, PortClosure, PortFile, PortLane, PortTerminal, PortTime, PortVessel, Timetable,
+    TooMuchTraffic, TruckStream,
 };
 pub use reference::reference;
 pub use schema::archive::ArchiveSection;

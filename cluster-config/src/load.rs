@@ -5,7 +5,7 @@ use std::path::Path;
 
 use portcullis_domain::id::NodeId;
 use portcullis_domain::lane::LaneSpec;
-use serde::Deserialize;
+use serde::de::DeserializeOwned;
 
 use crate::check::check_table;
 use crate::error::{ConfigError, Problem};
@@ -16,6 +16,7 @@ use crate::origin::Setting;
 use crate::overlay::{from_environment, from_overrides};
 use crate::schema::ROOT_TABLE;
 use crate::shape::ConfigShape;
+use crate::table::Table;
 use crate::tree::{Fields, to_toml_table};
 use crate::validate::validate;
 
@@ -62,26 +63,34 @@ impl LoadedConfig {
             overlay(&mut fields, check_table(&ROOT_TABLE, "", layer, &mut problems));
         }
         finish_stage(&mut problems)?;
-        apply_defaults(&ROOT_TABLE, "", &mut fields, None, &mut problems);
-        finish_stage(&mut problems)?;
-        let mut settings = Vec::new();
-        collect_settings(&ROOT_TABLE, "", &fields, &mut settings);
-        let shape = ConfigShape::deserialize(to_toml_table(&fields)).map_err(|error| {
-            let message = error.to_string().trim().to_owned();
-            ConfigError::Invalid(vec![Problem {
-                origin: None,
-                key: String::new(),
-                value: None,
-                what: message,
-            }])
-        })?;
+        let (shape, settings) = complete::<ConfigShape>(&ROOT_TABLE, fields)?;
         let config = validate(shape, &settings).map_err(ConfigError::Invalid)?;
         Ok(Self { config, settings })
     }
 }
 
+/// Adds the defaults to checked fields, and deserializes them. Also returns each value with its origin.
+pub(crate) fn complete<Shape: DeserializeOwned>(
+    table: &'static Table,
+    mut fields: Fields,
+) -> Result<(Shape, Vec<Setting>), ConfigError> {
+    let (mut problems, mut settings) = (Vec::new(), Vec::new());
+    apply_defaults(table, "", &mut fields, None, &mut problems);
+    finish_stage(&mut problems)?;
+    collect_settings(table, "", &fields, &mut settings);
+    let shape = Shape::deserialize(to_toml_table(&fields)).map_err(|error| {
+        ConfigError::Invalid(vec![Problem {
+            origin: None,
+            key: String::new(),
+            value: None,
+            what: error.to_string().trim().to_owned(),
+        }])
+    })?;
+    Ok((shape, settings))
+}
+
 /// Fails if the current stage found problems, because later stages would only report follow-on errors.
-fn finish_stage(problems: &mut Vec<Problem>) -> Result<(), ConfigError> {
+pub(crate) fn finish_stage(problems: &mut Vec<Problem>) -> Result<(), ConfigError> {
     if problems.is_empty() {
         Ok(())
     } else {

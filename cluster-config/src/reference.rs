@@ -4,6 +4,7 @@ use std::fmt::Write as _;
 
 use crate::origin::env_var_name;
 use crate::overlay::NON_CONFIG_VARIABLES;
+use crate::port_file::PORT_TABLE;
 use crate::schema::ROOT_TABLE;
 use crate::table::{Kind, Preset, Table};
 
@@ -19,6 +20,13 @@ pub fn reference() -> String {
     );
     for table in ROOT_TABLE.with_descendants().into_iter().skip(1) {
         write_section(table, &mut text);
+    }
+    for table in PORT_TABLE.with_descendants() {
+        let heading = match table.heading {
+            "" => "## A port file".to_owned(),
+            heading => format!("### `{heading}` of a port file"),
+        };
+        write_keys(table, &heading, &mut text);
     }
     text
 }
@@ -43,8 +51,8 @@ Unknown keys are refused in every layer. Durations are integers, with the unit i
 
 These variables are not configuration keys; they ";
 
-fn write_section(table: &Table, text: &mut String) {
-    let _ = write!(text, "\n## `{}`\n\n{}\n\n", table.display_name(), table.about);
+fn write_keys(table: &Table, heading: &str, text: &mut String) {
+    let _ = write!(text, "\n{heading}\n\n{}\n\n", table.about);
     text.push_str("| key | value | default | description |\n|---|---|---|---|\n");
     for key in table.keys {
         let default = match key.preset {
@@ -58,6 +66,10 @@ fn write_section(table: &Table, text: &mut String) {
         };
         let _ = writeln!(text, "| `{}` | {kind} | {default} | {} |", key.name, key.about);
     }
+}
+
+fn write_section(table: &Table, text: &mut String) {
+    write_keys(table, &format!("## `{}`", table.display_name()), text);
     if !table.display_name().starts_with("[[") {
         let first = table
             .keys

@@ -17,12 +17,12 @@ pub(crate) fn unknown_key(
     extra_names: &[&str],
 ) -> Problem {
     let known: Vec<&str> = table.keys.iter().map(|key| key.name).collect();
-    let message = if path.is_empty() {
+    let message = if std::ptr::eq(table, &ROOT_TABLE) {
         "unknown table"
     } else {
         "unknown key"
     };
-    let suggestion = find_in_other_table(name).or_else(|| {
+    let suggestion = find_in_other_table(table, name).or_else(|| {
         closest_match(name, known.iter().copied().chain(extra_names.iter().copied())).map(|key| join_path(path, key))
     });
     let hint = match suggestion {
@@ -38,10 +38,13 @@ pub(crate) fn unknown_key(
 }
 
 /// Detects a key placed under the wrong header. Returns its path if exactly one table has a key called `name`, ignoring
-/// the root table and arrays of tables.
-fn find_in_other_table(name: &str) -> Option<String> {
-    let mut paths = ROOT_TABLE
-        .with_descendants()
+/// the root table and arrays of tables. Only a node's configuration has other tables.
+fn find_in_other_table(found_in: &Table, name: &str) -> Option<String> {
+    let tables = ROOT_TABLE.with_descendants();
+    if !tables.iter().any(|table| std::ptr::eq(*table, found_in)) {
+        return None;
+    }
+    let mut paths = tables
         .into_iter()
         .filter(|table| !table.path().is_empty() && !table.display_name().starts_with("[["))
         .filter(|table| table.key(name).is_some())

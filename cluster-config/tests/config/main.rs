@@ -4,5 +4,6 @@
 mod common;
 mod examples;
 mod layers;
+mod port_files;
 mod reference;
 mod refusals;

@@ -182,6 +182,7 @@ async fn run(global: &GlobalOptions, command: ClientCommand, mode: OutputMode) -
         ClientCommand::Doctor(args) => return doctor::run(output, args).await,
         ClientCommand::Shell(command) => return shell::run(output, command),
         ClientCommand::Errors(args) => return reasons::list(output, args.code.as_deref()),
+        ClientCommand::Lane(lane::LaneCommand::Outlook(args)) if args.has_files() => return args.play_files(output),
         ClientCommand::Screen(args) => return screen::run(output, args),
         ClientCommand::Algorithm(command) => return Box::pin(algorithm::run(global, output, command)).await,
         ClientCommand::Commission(args) => return Box::pin(commission::run(global, output, args)).await,

@@ -16,6 +16,7 @@ mod evaluation;
 mod headlines;
 mod image_models;
 mod packages;
+mod port_files;
 mod screening;
 mod setup;
 mod systemd;

@@ -1,5 +1,8 @@
 //! Plays a terminal's next 24 hours: when its queue clears, which deadlines it misses, and what would help.
+//!
+//! A [`Rehearsal`] plays any number of days in the same way.
 
+mod rehearsal;
 mod remedy;
 mod run;
 #[cfg(test)]
@@ -9,6 +12,7 @@ use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::{InspectionNo, LaneId, Timestamp};
 use portcullis_domain::ledger::{OUTLOOK_MS, Workload, WorkloadContainer, WorkloadLane};
 
+pub use self::rehearsal::{Rehearsal, RehearsalPlan};
 pub use self::remedy::{Remedy, RemedyKind};
 use self::run::{Pace, Run};
 
@@ -31,7 +35,7 @@ pub enum Depth {
 pub struct Estimate {
     /// The lowest value.
     pub low: u64,
-    /// The value if every lane keeps its mean rate.
+    /// The value if every lane keeps its mean rate, or the median of a rehearsal's runs.
     pub likely: u64,
     /// The highest value.
     pub high: u64,

@@ -101,7 +101,7 @@ impl RunStats {
 pub(crate) struct Turn {
     /// Its latest call-up.
     pub(crate) call_up: Option<CallUp>,
-    first_pass_at: Option<u64>,
+    pub(crate) first_pass_at: Option<u64>,
     pub(crate) scanned_at: Option<u64>,
     /// The number of call-ups that it has missed.
     absences: u32,

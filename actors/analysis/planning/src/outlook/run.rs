@@ -1,5 +1,7 @@
 //! One simulated run of a workload.
 
+use std::ops::Range;
+
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::ledger::{CycleBasis, OUTLOOK_MS, Workload, WorkloadLane};
 use portcullis_domain::schedule::PlannerConfig;
@@ -22,10 +24,22 @@ pub(super) enum Pace {
     Slow,
 }
 
+/// The length of a run, and what is random in it.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct RunSetup {
+    pub(super) pace: Pace,
+    pub(super) horizon_ms: u64,
+    pub(super) random_cycles: bool,
+    /// The share of call-ups to which no truck comes.
+    pub(super) absent_share: f64,
+    pub(super) seed: u64,
+}
+
 /// The result of a run.
 pub(super) struct Run<'a> {
     workload: &'a Workload,
     pub(super) pace: Pace,
+    end: Timestamp,
     /// For each container of the workload.
     turns: Vec<Turn>,
     /// The queue's length after each change, in order of time.
@@ -50,10 +64,22 @@ impl Pace {
 }
 
 impl<'a> Run<'a> {
-    /// Plays the workload's containers on `lanes`, which are its own or a variant of them.
+    /// Plays the workload's next 24 hours on `lanes`, which are its own or a variant of them.
     pub(super) fn play(workload: &'a Workload, lanes: &[WorkloadLane], pace: Pace) -> Self {
-        let now = workload.now;
-        let mut rng = SeededRng::new(pace as u64, 0);
+        // A measured cycle includes the time lost to absent trucks.
+        let setup = RunSetup {
+            pace,
+            horizon_ms: OUTLOOK_MS,
+            random_cycles: pace != Pace::Likely,
+            absent_share: 0.0,
+            seed: pace as u64,
+        };
+        Self::play_with(workload, lanes, setup)
+    }
+
+    pub(super) fn play_with(workload: &'a Workload, lanes: &[WorkloadLane], setup: RunSetup) -> Self {
+        let (now, end) = (workload.now, workload.now.plus_millis(setup.horizon_ms));
+        let mut rng = SeededRng::new(setup.seed, 0);
         let arrivals = Vec::from_iter(workload.containers.iter().map(|container| Arrival {
             ready_ms: match container.callable_at > now {
                 true => container.callable_at.0,
@@ -64,25 +90,27 @@ impl<'a> Run<'a> {
             priority: container.waiting.priority,
             effort: sample_duration_factor(&mut rng),
         }));
-        let models = Vec::from_iter(lanes.iter().map(|lane| lane_model(lane, now, pace)));
-        // A cycle includes the drive and the time lost to absent trucks.
+        let models = Vec::from_iter(lanes.iter().map(|lane| lane_model(lane, now..end, setup.pace)));
+        // A cycle includes the drive.
         let conditions = Conditions {
             drive_ms: 0,
-            random_cycles: pace != Pace::Likely,
+            random_cycles: setup.random_cycles,
+            absent_share: setup.absent_share,
             ..Conditions::STEADY
         };
         let config = PlannerConfig {
             service_standard_ms: workload.service_standard_ms,
             ..PlannerConfig::default()
         };
-        let mut simulation = Simulation::new(&arrivals, &models, conditions, now.0..now.0 + OUTLOOK_MS, 0);
+        let mut simulation = Simulation::new(&arrivals, &models, conditions, now.0..end.0, setup.seed);
         (simulation.config, simulation.measures_cycles) = (config, false);
         simulation.play(|simulation| DispatchStrategy::PlannerInBatches.dispatch(simulation));
         let turns = simulation.into_turns();
         let lengths = queue_lengths(workload, &turns);
         Self {
             workload,
-            pace,
+            pace: setup.pace,
+            end,
             turns,
             lengths,
         }
@@ -90,6 +118,20 @@ impl<'a> Run<'a> {
 
     pub(super) fn scanned_at(&self, index: usize) -> Option<Timestamp> {
         self.turns[index].scanned_at.map(Timestamp)
+    }
+
+    /// Returns the position of the lane that scans a container, and the part of its pass that is within the run.
+    pub(super) fn pass(&self, index: usize) -> Option<(usize, Range<Timestamp>)> {
+        let turn = &self.turns[index];
+        let period = Timestamp(turn.first_pass_at?)..self.scanned_at(index).unwrap_or(self.end);
+        Some((turn.call_up?.lane, period))
+    }
+
+    pub(super) fn longest_queue(&self, period: Range<Timestamp>) -> u64 {
+        let changes = self.lengths.iter().filter(|(at, _)| period.contains(at));
+        changes.fold(self.waiting_at(period.start), |longest, (_, length)| {
+            longest.max(*length)
+        })
     }
 
     pub(super) fn waiting_at(&self, at: Timestamp) -> u64 {
@@ -147,8 +189,8 @@ impl<'a> Run<'a> {
         order.into_iter().map(prospect).collect()
     }
 
-    fn end(&self) -> Timestamp {
-        self.workload.now.plus_millis(OUTLOOK_MS)
+    pub(super) fn end(&self) -> Timestamp {
+        self.end
     }
 
     fn deadline(&self, index: usize) -> Timestamp {
@@ -164,21 +206,21 @@ impl<'a> Run<'a> {
 }
 
 /// A lane with an obstacle is closed throughout, and a busy one until it is free.
-fn lane_model(lane: &WorkloadLane, now: Timestamp, pace: Pace) -> LaneModel {
+fn lane_model(lane: &WorkloadLane, period: Range<Timestamp>, pace: Pace) -> LaneModel {
     let available_at = match lane.obstacle {
-        Some(_) => now.plus_millis(OUTLOOK_MS),
+        Some(_) => period.end,
         None => lane.free_at,
     };
     let closures = lane.closures.iter().map(|closure| closure.from.0..closure.until.0);
     // What is closed at the end of the outlook must not seem to open then.
-    let prolong = |closure: std::ops::Range<u64>| match closure.end >= now.0 + OUTLOOK_MS {
-        true => closure.start..now.0 + 2 * OUTLOOK_MS,
+    let prolong = |closure: Range<u64>| match closure.end >= period.end.0 {
+        true => closure.start..period.end.0 + OUTLOOK_MS,
         false => closure,
     };
     LaneModel {
         can: lane.working.clone(),
         pass_ms: pace.cycle_ms(lane),
-        closures_ms: std::iter::once(now.0..available_at.0)
+        closures_ms: std::iter::once(period.start.0..available_at.0)
             .chain(closures)
             .map(prolong)
             .collect(),

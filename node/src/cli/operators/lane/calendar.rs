@@ -8,8 +8,8 @@ use portcullis_proto::v1::calendar_change::Change;
 use serde_json::{Value, json};
 
 use super::list_lanes;
-use super::outlook::{format_minutes, get_outlook};
-use super::port_time::PortZone;
+use super::outlook::get_outlook;
+use super::port_time::{PortZone, format_minutes};
 use crate::cli::common::request::{RequestOptions, build_context, print_receipt, to_proto_context};
 use crate::cli::json::to_json;
 use crate::client::Cluster;

@@ -5,6 +5,7 @@
 //! | `mod` | subcommand definitions; opening, closing and removing lanes |
 //! | `list` | `ls` |
 //! | `outlook` | `outlook` |
+//! | `rehearsal` | `outlook` for port files |
 //! | `calendar` | weekly hours, planned periods and the service standard |
 //! | `port_time` | times in the port's time zone |
 //! | `define` | `show`, `define`, `set-device` and `remove-device` |
@@ -17,6 +18,7 @@ mod duty;
 mod list;
 mod outlook;
 mod port_time;
+mod rehearsal;
 
 use std::path::PathBuf;
 
@@ -43,6 +45,13 @@ pub enum LaneCommand {
         terminal: Option<String>,
     },
     /// Show each terminal's next 24 hours: when the queue clears, which deadlines will be missed, and what helps most.
+    ///
+    /// With port files, plays their week without a cluster, and compares them side by side; see docs/rehearsing.md.
+    #[command(after_help = "\
+Examples:
+  portcullis lane outlook
+  portcullis lane outlook port.toml --add-lane 1
+  portcullis lane outlook port.toml other.toml --to week.html")]
     Outlook(outlook::OutlookArgs),
     /// Show lane definitions: a table on a terminal, else the TOML that `lane define` reads.
     Show {

@@ -6,7 +6,8 @@ use portcullis_proto::v1;
 use portcullis_proto::v1::Estimate;
 use portcullis_proto::v1::remedy::Kind;
 
-use super::port_time::PortZone;
+use super::port_time::{PortZone, format_minutes};
+use super::rehearsal::{self, RehearsalArgs};
 use crate::cli::json::to_json;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure, sanitize_text};
@@ -26,6 +27,9 @@ pub struct OutlookArgs {
     /// Number of containers to list from the queue, and from those that will be late.
     #[arg(long, value_name = "COUNT", default_value_t = 10, value_parser = clap::value_parser!(u32).range(..=10_000))]
     queue: u32,
+    /// Port files, and the changes to try on them.
+    #[command(flatten)]
+    rehearsal: Box<RehearsalArgs>,
 }
 
 /// Renders one terminal's outlook.
@@ -33,6 +37,17 @@ struct Page<'a> {
     outlook: &'a v1::TerminalOutlook,
     now_ms: u64,
     zone: &'a PortZone,
+}
+
+impl OutlookArgs {
+    /// Returns whether port files take the place of the cluster.
+    pub(crate) fn has_files(&self) -> bool {
+        !self.rehearsal.files.is_empty()
+    }
+
+    pub(crate) fn play_files(&self, output: &mut Output) -> Result<Exit, Failure> {
+        rehearsal::run(output, &self.rehearsal, self.terminal.as_deref())
+    }
 }
 
 pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: OutlookArgs) -> Result<Exit, Failure> {
@@ -314,15 +329,6 @@ fn format_count(Estimate { low, likely, high }: Estimate) -> String {
         likely.to_string()
     } else {
         format!("{likely} ({low} to {high})")
-    }
-}
-
-/// Formats a duration to the minute: `36 h`, `2 h 30 min` or `5 min`.
-pub(super) fn format_minutes(ms: u64) -> String {
-    match (ms / HOUR_MS, ms % HOUR_MS / 60_000) {
-        (0, minutes) => format!("{minutes} min"),
-        (hours, 0) => format!("{hours} h"),
-        (hours, minutes) => format!("{hours} h {minutes} min"),
     }
 }
 

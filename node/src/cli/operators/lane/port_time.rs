@@ -162,6 +162,15 @@ fn next_occurrence(time: Time, after: DateTime) -> DateTime {
     }
 }
 
+/// Formats a duration to the minute: `36 h`, `2 h 30 min` or `5 min`.
+pub(super) fn format_minutes(ms: u64) -> String {
+    match (ms / 3_600_000, ms / 60_000 % 60) {
+        (0, minutes) => format!("{minutes} min"),
+        (hours, 0) => format!("{hours} h"),
+        (hours, minutes) => format!("{hours} h {minutes} min"),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
