@@ -165,7 +165,7 @@ impl Observations {
         let found = by_severity
             .into_iter()
             .find_map(|(verdict, reason)| Some((verdict, reason?)));
-        found.unwrap_or_else(|| (DrillVerdict::Passed, "everything held".to_owned()))
+        found.unwrap_or_else(|| (DrillVerdict::Passed, "every check passed".to_owned()))
     }
 }
 
@@ -208,7 +208,7 @@ mod tests {
             .push(Check::new("None is lost", false, "one is"));
         assert_eq!(
             observations.verdict(),
-            (DrillVerdict::Failed, "\"None is lost\" did not hold: one is".to_owned())
+            (DrillVerdict::Failed, "\"None is lost\" failed: one is".to_owned())
         );
     }
 }

@@ -164,11 +164,11 @@ impl Check {
 
     /// Formats a failed check as the reason for a verdict.
     pub(super) fn failure_message(&self) -> String {
-        format!("\"{}\" did not hold: {}", self.what, self.found)
+        format!("\"{}\" failed: {}", self.what, self.found)
     }
 
     pub(super) fn status_label(&self) -> &'static str {
-        if self.held { "held" } else { "BROKEN" }
+        if self.held { "passed" } else { "FAILED" }
     }
 }
 
@@ -230,7 +230,7 @@ impl Report {
             Column::main("WHAT").wrapping(),
         ];
         const CHECKS: [Column<'_>; 3] = [
-            Column::key("HELD"),
+            Column::key("RESULT"),
             Column::main("WHAT").wrapping(),
             Column::main("FOUND").wrapping(),
         ];
@@ -325,7 +325,7 @@ mod tests {
             drill: "leader-lost".to_owned(),
             about: "The leader ends.".to_owned(),
             verdict: verdict.to_owned(),
-            reason: "<b>everything</b> held".to_owned(),
+            reason: "<b>everything</b> passed".to_owned(),
             began_at: "2026-03-01T12:00:00.000Z".to_owned(),
             seconds: 31.0,
             entry: 7,
@@ -382,12 +382,13 @@ mod tests {
             "node-2 ends",
             "0.9 s",
             "was restarted",
-            "BROKEN",
+            "passed",
             "1.2 s",
             "node:2",
         ] {
             assert!(text.contains(part), "{part}: {text}");
         }
+        assert!(!text.to_lowercase().contains("held"), "{text}");
         let aborted = report("aborted").to_junit_xml();
         assert!(
             aborted.contains("skipped=\"1\"") && aborted.contains("tests=\"3\""),

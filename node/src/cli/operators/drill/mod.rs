@@ -67,7 +67,7 @@ Examples:
   portcullis drill run my-drill.toml
 
 Exit codes:
-  0   passed: all checks held
+  0   every check passed
   13  failed
   14  inconclusive: the fault had no effect, or too few writes were acknowledged
   15  aborted: stopped by a user or by a guard
