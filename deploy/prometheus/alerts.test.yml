@@ -12,8 +12,8 @@ tests:
       - { series: 'portcullis_commit_stages_total{stage="agree",instance="a:7401",job="portcullis"}', values: '0+60x400' }
       - { series: 'rpc_server_call_duration_seconds_count{rpc_response_status_code="OK",instance="a:7401",job="portcullis"}', values: '0+100x400' }
       - { series: 'rpc_server_call_duration_seconds_count{rpc_response_status_code="NOT_FOUND",instance="a:7401",job="portcullis"}', values: '0+50x400' }
-      - { series: 'portcullis_lanes{state="unserved",instance="a:7401",job="portcullis"}', values: '0x400' }
-      - { series: 'portcullis_oldest_queued_seconds{instance="a:7401",job="portcullis"}', values: '600x400' }
+      - { series: 'portcullis_lane_state{terminal="T1",lane="3",state="unserved",instance="a:7401",job="portcullis"}', values: '0x400' }
+      - { series: 'portcullis_terminal_oldest_queued_seconds{terminal="T1",instance="a:7401",job="portcullis"}', values: '600x400' }
       - { series: 'portcullis_clock_error_seconds{instance="a:7401",job="portcullis"}', values: '-0.02x400' }
       - { series: 'portcullis_disk_free_bytes{instance="a:7401",job="portcullis"}', values: '500e9x400' }
       - { series: 'portcullis_disk_bytes{instance="a:7401",job="portcullis"}', values: '1000e9x400' }
@@ -73,12 +73,12 @@ tests:
   - interval: 1m
     input_series:
       - { series: 'portcullis_raft_has_leader{instance="a:7401",job="portcullis"}', values: '1x400' }
-      - { series: 'portcullis_lanes{state="unserved",instance="a:7401",job="portcullis"}', values: '0 1x400' }
+      - { series: 'portcullis_lane_state{terminal="T1",lane="3",state="unserved",instance="a:7401",job="portcullis"}', values: '0 1x400' }
     promql_expr_test:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 3m
         exp_samples:
-          - { labels: 'ALERTS{alertname="PortcullisLaneUnserved",alertstate="firing",severity="critical"}', value: 1 }
+          - { labels: 'ALERTS{alertname="PortcullisLaneUnserved",terminal="T1",lane="3",alertstate="firing",severity="critical"}', value: 1 }
   - interval: 1m
     input_series:
       - { series: 'portcullis_raft_has_leader{instance="a:7401",job="portcullis"}', values: '1x400' }
@@ -137,15 +137,15 @@ tests:
     input_series:
       - { series: 'portcullis_raft_has_leader{instance="a:7401",job="portcullis"}', values: '1x400' }
       - { series: 'portcullis_alarms{about="scan",instance="a:7401",job="portcullis"}', values: '1x400' }
-      - { series: 'portcullis_alarms{about="scanner",instance="a:7401",job="portcullis"}', values: '1x400' }
-      - { series: 'portcullis_alarms{about="record",instance="a:7401",job="portcullis"}', values: '1x400' }
+      - { series: 'portcullis_terminal_alarms{terminal="T1",lane="3",device="north",about="scanner",instance="a:7401",job="portcullis"}', values: '1x400' }
+      - { series: 'portcullis_terminal_alarms{terminal="T1",lane="3",device="north",about="record",instance="a:7401",job="portcullis"}', values: '1x400' }
     promql_expr_test:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 2m
         exp_samples:
           - { labels: 'ALERTS{alertname="PortcullisSuspiciousScan",alertstate="firing",severity="critical"}', value: 1 }
-          - { labels: 'ALERTS{alertname="PortcullisScannerQuiet",alertstate="firing",severity="warning"}', value: 1 }
-          - { labels: 'ALERTS{alertname="PortcullisScanUnreadable",alertstate="firing",severity="warning"}', value: 1 }
+          - { labels: 'ALERTS{alertname="PortcullisScannerQuiet",terminal="T1",lane="3",device="north",alertstate="firing",severity="warning"}', value: 1 }
+          - { labels: 'ALERTS{alertname="PortcullisScanUnreadable",terminal="T1",lane="3",device="north",alertstate="firing",severity="warning"}', value: 1 }
   - interval: 1m
     input_series:
       - { series: 'portcullis_raft_has_leader{instance="a:7401",job="portcullis"}', values: '1x400' }
@@ -158,21 +158,21 @@ tests:
   - interval: 1m
     input_series:
       - { series: 'portcullis_raft_has_leader{instance="a:7401",job="portcullis"}', values: '1x400' }
-      - { series: 'portcullis_alarms{about="refused",instance="a:7401",job="portcullis"}', values: '1x400' }
+      - { series: 'portcullis_terminal_alarms{terminal="T1",about="refused",instance="a:7401",job="portcullis"}', values: '1x400' }
     promql_expr_test:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 2m
         exp_samples:
-          - { labels: 'ALERTS{alertname="PortcullisDocumentRefused",alertstate="firing",severity="warning"}', value: 1 }
+          - { labels: 'ALERTS{alertname="PortcullisDocumentRefused",terminal="T1",alertstate="firing",severity="warning"}', value: 1 }
   - interval: 1m
     input_series:
       - { series: 'portcullis_raft_has_leader{instance="a:7401",job="portcullis"}', values: '1x400' }
-      - { series: 'portcullis_alarms{about="undelivered",instance="a:7401",job="portcullis"}', values: '1x400' }
+      - { series: 'portcullis_terminal_alarms{terminal="T1",about="undelivered",instance="a:7401",job="portcullis"}', values: '1x400' }
     promql_expr_test:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 2m
         exp_samples:
-          - { labels: 'ALERTS{alertname="PortcullisHoldUndelivered",alertstate="firing",severity="critical"}', value: 1 }
+          - { labels: 'ALERTS{alertname="PortcullisHoldUndelivered",terminal="T1",alertstate="firing",severity="critical"}', value: 1 }
   - interval: 1m
     input_series:
       - { series: 'portcullis_raft_has_leader{instance="a:7401",job="portcullis"}', values: '1x400' }
@@ -286,12 +286,12 @@ tests:
   - interval: 1m
     input_series:
       - { series: 'portcullis_raft_has_leader{instance="a:7401",job="portcullis"}', values: '1x400' }
-      - { series: 'portcullis_oldest_queued_seconds{instance="a:7401",job="portcullis"}', values: '9000x400' }
+      - { series: 'portcullis_terminal_oldest_queued_seconds{terminal="T1",instance="a:7401",job="portcullis"}', values: '9000x400' }
     promql_expr_test:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 15m
         exp_samples:
-          - { labels: 'ALERTS{alertname="PortcullisQueueOld",alertstate="firing",severity="warning"}', value: 1 }
+          - { labels: 'ALERTS{alertname="PortcullisQueueOld",terminal="T1",alertstate="firing",severity="warning"}', value: 1 }
   - interval: 1m
     input_series:
       - { series: 'portcullis_raft_has_leader{instance="a:7401",job="portcullis"}', values: '1x400' }
@@ -389,7 +389,7 @@ tests:
             exp_annotations:
               summary: "A node is running but not ready: a"
               description: "It is partitioned from the other nodes, is lagging, or has an invalid certificate."
-              runbook_url: docs/runbook.md#portcullisnodenotready
+              runbook_url: file:///usr/share/doc/portcullis/docs/runbook.md#portcullisnodenotready
   - interval: 5m
     input_series:
       - series: 'portcullis_peer_answers{instance="a",peer="3"}'
@@ -407,7 +407,7 @@ tests:
             exp_annotations:
               summary: "Node 3 does not respond to a peer"
               description: "The node is down, or there is a network partition."
-              runbook_url: docs/runbook.md#portcullispartition
+              runbook_url: file:///usr/share/doc/portcullis/docs/runbook.md#portcullispartition
   - interval: 5m
     input_series:
       - series: 'portcullis_backup_timestamp_seconds{instance="a"}'
@@ -425,7 +425,7 @@ tests:
             exp_annotations:
               summary: "There is no recent backup"
               description: "No node has completed a successful backup in the last 26 hours."
-              runbook_url: docs/runbook.md#portcullisbackupold
+              runbook_url: file:///usr/share/doc/portcullis/docs/runbook.md#portcullisbackupold
   - interval: 5m
     input_series:
       - series: 'portcullis_backup_timestamp_seconds'
@@ -443,7 +443,7 @@ tests:
             exp_annotations:
               summary: "There is no recent backup"
               description: "No node has completed a successful backup in the last 26 hours."
-              runbook_url: docs/runbook.md#portcullisbackupold
+              runbook_url: file:///usr/share/doc/portcullis/docs/runbook.md#portcullisbackupold
   - interval: 5m
     input_series:
       - series: 'portcullis_restore_test_failed{instance="a"}'
@@ -459,7 +459,7 @@ tests:
             exp_annotations:
               summary: "A test restore failed: a"
               description: "The newest backup of this node is damaged or incomplete, or could not be read."
-              runbook_url: docs/runbook.md#portcullisrestoretestfailed
+              runbook_url: file:///usr/share/doc/portcullis/docs/runbook.md#portcullisrestoretestfailed
   - interval: 5m
     input_series:
       - series: 'portcullis_restore_test_timestamp_seconds'
@@ -477,7 +477,7 @@ tests:
             exp_annotations:
               summary: "There is no recent test restore"
               description: "No test restore has passed in the last 8 days."
-              runbook_url: docs/runbook.md#portcullisrestoretestold
+              runbook_url: file:///usr/share/doc/portcullis/docs/runbook.md#portcullisrestoretestold
   - interval: 5m
     input_series:
       - series: 'portcullis_archive_failing'
@@ -493,7 +493,7 @@ tests:
             exp_annotations:
               summary: "Uploads to the archive are failing"
               description: "Readings stay on the nodes' disks, which will fill up."
-              runbook_url: docs/runbook.md#portcullisarchivefailing
+              runbook_url: file:///usr/share/doc/portcullis/docs/runbook.md#portcullisarchivefailing
   - interval: 5m
     input_series:
       - series: 'portcullis_client_certificate_start_seconds{name="system/tos-1"}'
@@ -511,7 +511,7 @@ tests:
             exp_annotations:
               summary: "The certificate of system/tos-1 expires soon"
               description: "After it expires, the nodes will reject this client."
-              runbook_url: docs/runbook.md#portcullisclientcertificateends
+              runbook_url: file:///usr/share/doc/portcullis/docs/runbook.md#portcullisclientcertificateends
   - interval: 5m
     input_series:
       - series: 'portcullis_crl_rejected{instance="a"}'
@@ -527,7 +527,7 @@ tests:
             exp_annotations:
               summary: "A revocation list was rejected: a"
               description: "The previous lists stay in force, but this node may miss new revocations."
-              runbook_url: docs/runbook.md#portcullisrevocationlistrejected
+              runbook_url: file:///usr/share/doc/portcullis/docs/runbook.md#portcullisrevocationlistrejected
   - interval: 5m
     input_series:
       - series: 'portcullis_crl_this_update_seconds{instance="a"}'
@@ -545,7 +545,7 @@ tests:
             exp_annotations:
               summary: "Another node has a newer revocation list: a"
               description: "This node may accept certificates that the others refuse."
-              runbook_url: docs/runbook.md#portcullisrevocationlistbehind
+              runbook_url: file:///usr/share/doc/portcullis/docs/runbook.md#portcullisrevocationlistbehind
   - interval: 5m
     input_series:
       - series: 'portcullis_crl_next_update_seconds{instance="a"}'
@@ -561,7 +561,7 @@ tests:
             exp_annotations:
               summary: "A revocation list is out of date: a"
               description: "This node still accepts certificates that were revoked after the list was issued."
-              runbook_url: docs/runbook.md#portcullisrevocationliststale
+              runbook_url: file:///usr/share/doc/portcullis/docs/runbook.md#portcullisrevocationliststale
   - interval: 5m
     input_series:
       - series: 'portcullis_alarms{about="security"}'
@@ -577,7 +577,7 @@ tests:
             exp_annotations:
               summary: "Possible attack or misuse"
               description: "Repeated authentication failures, denied calls, forged readings or bulk reads."
-              runbook_url: docs/runbook.md#portcullissecurity
+              runbook_url: file:///usr/share/doc/portcullis/docs/runbook.md#portcullissecurity
   - interval: 1m
     input_series:
       - series: 'portcullis_task_panics_total{instance="a",task="retention"}'
@@ -595,7 +595,7 @@ tests:
             exp_annotations:
               summary: "The background task retention is failing: a"
               description: "It has panicked, keeps failing, or cannot keep up with the decision log."
-              runbook_url: docs/runbook.md#portcullistaskfailing
+              runbook_url: file:///usr/share/doc/portcullis/docs/runbook.md#portcullistaskfailing
       - eval_time: 45m
         alertname: PortcullisTaskFailing
         exp_alerts:
@@ -603,7 +603,7 @@ tests:
             exp_annotations:
               summary: "The background task traces is failing: a"
               description: "It has panicked, keeps failing, or cannot keep up with the decision log."
-              runbook_url: docs/runbook.md#portcullistaskfailing
+              runbook_url: file:///usr/share/doc/portcullis/docs/runbook.md#portcullistaskfailing
   - interval: 1m
     input_series:
       - series: 'portcullis_task_errors_total{instance="a",task="search-index"}'
@@ -619,7 +619,7 @@ tests:
             exp_annotations:
               summary: "The background task search-index is failing: a"
               description: "It has panicked, keeps failing, or cannot keep up with the decision log."
-              runbook_url: docs/runbook.md#portcullistaskfailing
+              runbook_url: file:///usr/share/doc/portcullis/docs/runbook.md#portcullistaskfailing
   - interval: 1m
     input_series:
       - series: 'portcullis_standby_lag_seconds{instance="a",standby="4",data="readings"}'
@@ -635,7 +635,7 @@ tests:
             exp_annotations:
               summary: "The standby node-4 is lagging or down"
               description: "Losing the main site now would lose more than 30 seconds of data."
-              runbook_url: docs/runbook.md#portcullisstandbylagging
+              runbook_url: file:///usr/share/doc/portcullis/docs/runbook.md#portcullisstandbylagging
   - interval: 5m
     input_series:
       - series: 'portcullis_backup_off_site_timestamp_seconds{instance="a"}'
@@ -653,7 +653,7 @@ tests:
             exp_annotations:
               summary: "No copy of the data is off site"
               description: "There is no standby in a zone of its own, and no off-site backup from the last 26 hours."
-              runbook_url: docs/runbook.md#portcullisnooffsitecopy
+              runbook_url: file:///usr/share/doc/portcullis/docs/runbook.md#portcullisnooffsitecopy
   - interval: 1m
     input_series:
       - { series: 'up{job="portcullis-scanner"}', values: '1x20 0x40' }
@@ -713,3 +713,42 @@ tests:
       - expr: count(ALERTS{alertname="PortcullisBackupFailed",alertstate="firing"})
         eval_time: 40m
         exp_samples: [{ labels: '{}', value: 1 }]
+  # Lane 3 loses its X-ray at the peak. Lane 4 and T2 are healthy, although node b has a stale view of lane 4.
+  - interval: 1m
+    external_labels: { portcullis_runbook: "https://manual.example/runbook.html" }
+    input_series:
+      - { series: 'portcullis_device_down{terminal="T1",lane="3",device="xray-3",instance="a"}', values: '0 1x20' }
+      - { series: 'portcullis_device_down{terminal="T1",lane="3",device="xray-3",instance="b"}', values: '0 1x20' }
+      - { series: 'portcullis_device_down{terminal="T1",lane="4",device="xray-4",instance="a"}', values: '0x21' }
+      - { series: 'portcullis_device_down{terminal="T1",lane="4",device="xray-4",instance="b"}', values: '1x21' }
+      - { series: 'portcullis_terminal_alarms{terminal="T1",lane="3",about="unable",instance="a"}', values: '_ 1x20' }
+      - { series: 'portcullis_terminal_deadlines_endangered{terminal="T1",instance="a"}', values: '0 40x20' }
+      - { series: 'portcullis_terminal_deadlines_endangered{terminal="T2",instance="a"}', values: '0x21' }
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: PortcullisDeviceDown
+        exp_alerts: []
+      - eval_time: 12m
+        alertname: PortcullisDeviceDown
+        exp_alerts:
+          - exp_labels: { severity: warning, terminal: T1, lane: "3", device: xray-3 }
+            exp_annotations:
+              summary: "xray-3 is down at T1, lane 3"
+              description: "Containers wait for its checks, or pass without them."
+              runbook_url: https://manual.example/runbook.html#portcullisdevicedown
+      - eval_time: 3m
+        alertname: PortcullisLaneUnable
+        exp_alerts:
+          - exp_labels: { severity: warning, terminal: T1, lane: "3" }
+            exp_annotations:
+              summary: "Lane 3 at T1 cannot take work"
+              description: "It is open, and containers wait. `portcullis lane ls` gives the cause."
+              runbook_url: https://manual.example/runbook.html#portcullislaneunable
+      - eval_time: 7m
+        alertname: PortcullisDeadlinesEndangered
+        exp_alerts:
+          - exp_labels: { severity: warning, terminal: T1 }
+            exp_annotations:
+              summary: "T1 will miss deadlines"
+              description: "Deadlines of the next 24 hours that its lanes cannot meet: 40."
+              runbook_url: https://manual.example/runbook.html#portcullisdeadlinesendangered

@@ -1,4 +1,5 @@
 # Alerting rules. Each alert has a section in docs/runbook.md, and alerts.test.yml tests when it fires.
+# The links lead to the URL in the external label `portcullis_runbook` (see prometheus.yml), or else to the Debian package's copy.
 groups:
   - name: portcullis
     rules:
@@ -10,7 +11,7 @@ groups:
         annotations:
           summary: "The cluster has no leader"
           description: "No node reports a leader. No container is released until the quorum is restored."
-          runbook_url: docs/runbook.md#portcullisnoleader
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisnoleader'
       - alert: PortcullisNodeDown
         expr: up{job="portcullis"} == 0
         for: 2m
@@ -19,7 +20,7 @@ groups:
         annotations:
           summary: "A node is down or unreachable: {{ $labels.instance }}"
           description: "The other nodes take over its work. Another failure may stop the port."
-          runbook_url: docs/runbook.md#portcullisnodedown
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisnodedown'
       - alert: PortcullisNodeNotReady
         expr: portcullis_ready == 0 or portcullis_has_quorum == 0
         for: 1m
@@ -28,7 +29,7 @@ groups:
         annotations:
           summary: "A node is running but not ready: {{ $labels.instance }}"
           description: "It is partitioned from the other nodes, is lagging, or has an invalid certificate."
-          runbook_url: docs/runbook.md#portcullisnodenotready
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisnodenotready'
       - alert: PortcullisPartition
         expr: min by (peer) (portcullis_peer_answers) == 0
         for: 2m
@@ -37,7 +38,7 @@ groups:
         annotations:
           summary: "Node {{ $labels.peer }} does not respond to a peer"
           description: "The node is down, or there is a network partition."
-          runbook_url: docs/runbook.md#portcullispartition
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullispartition'
       - alert: PortcullisLeaderChanges
         expr: max(changes(portcullis_raft_term[15m])) >= 4
         for: 0m
@@ -46,7 +47,7 @@ groups:
         annotations:
           summary: "Frequent leader elections"
           description: "{{ $value }} elections in 15 minutes. Check for slow disks, a slow network or clock skew."
-          runbook_url: docs/runbook.md#portcullisleaderchanges
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisleaderchanges'
       - alert: PortcullisCommitsSlow
         expr: max(rate(portcullis_commit_stage_seconds_total{stage="agree"}[5m]) / (rate(portcullis_commit_stages_total{stage="agree"}[5m]) > 0)) > 0.25
         for: 5m
@@ -55,7 +56,7 @@ groups:
         annotations:
           summary: "Commit latency is high"
           description: "Replicating an entry to a quorum takes {{ $value | humanizeDuration }} on average."
-          runbook_url: docs/runbook.md#portculliscommitsslow
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portculliscommitsslow'
       - alert: PortcullisCallsFail
         expr: sum(rate(rpc_server_call_duration_seconds_count{rpc_response_status_code=~"UNKNOWN|INTERNAL|UNAVAILABLE|DEADLINE_EXCEEDED|DATA_LOSS"}[5m])) / sum(rate(rpc_server_call_duration_seconds_count[5m])) > 0.05
         for: 5m
@@ -64,16 +65,43 @@ groups:
         annotations:
           summary: "The API error rate is high"
           description: "{{ $value | humanizePercentage }} of all calls fail with a server error or a timeout."
-          runbook_url: docs/runbook.md#portculliscallsfail
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portculliscallsfail'
       - alert: PortcullisLaneUnserved
-        expr: max(portcullis_lanes{state="unserved"}) > 0
+        expr: max by (terminal, lane) (portcullis_lane_state{state="unserved"}) > 0
         for: 1m
         labels:
           severity: critical
         annotations:
-          summary: "An open lane is not running on any node"
-          description: "Open lanes without a node: {{ $value }}."
-          runbook_url: docs/runbook.md#portcullislaneunserved
+          summary: "Lane {{ $labels.lane }} at {{ $labels.terminal }} is not running on any node"
+          description: "The lane is open, so trucks may be waiting there."
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullislaneunserved'
+      - alert: PortcullisLaneUnable
+        expr: max by (terminal, lane) (portcullis_terminal_alarms{about="unable"}) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Lane {{ $labels.lane }} at {{ $labels.terminal }} cannot take work"
+          description: "It is open, and containers wait. `portcullis lane ls` gives the cause."
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullislaneunable'
+      - alert: PortcullisDeviceDown
+        expr: min by (terminal, lane, device) (portcullis_device_down) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.device }} is down at {{ $labels.terminal }}{{ with $labels.lane }}, lane {{ . }}{{ end }}"
+          description: "Containers wait for its checks, or pass without them."
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisdevicedown'
+      - alert: PortcullisDeadlinesEndangered
+        expr: max by (terminal) (portcullis_terminal_deadlines_endangered) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.terminal }} will miss deadlines"
+          description: "Deadlines of the next 24 hours that its lanes cannot meet: {{ $value }}."
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisdeadlinesendangered'
       - alert: PortcullisContainerLeft
         expr: max(portcullis_alarms{about="exit"}) > 0
         for: 0m
@@ -82,7 +110,7 @@ groups:
         annotations:
           summary: "A container left without clearance"
           description: "Containers that passed a gate without a release: {{ $value }}."
-          runbook_url: docs/runbook.md#portculliscontainerleft
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portculliscontainerleft'
       - alert: PortcullisRadiation
         expr: max(portcullis_alarms{about="radiation"}) > 0
         for: 0m
@@ -91,7 +119,7 @@ groups:
         annotations:
           summary: "A radiation portal has stopped a container"
           description: "Unacknowledged radiation alarms: {{ $value }}."
-          runbook_url: docs/runbook.md#portcullisradiation
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisradiation'
       - alert: PortcullisLateFinding
         expr: max(portcullis_alarms{about="late"}) > 0
         for: 0m
@@ -100,7 +128,7 @@ groups:
         annotations:
           summary: "A container that has left has a watch-list hit or contradicting documents"
           description: "Such containers: {{ $value }}."
-          runbook_url: docs/runbook.md#portcullislatefinding
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullislatefinding'
       - alert: PortcullisTransitOverdue
         expr: max(portcullis_alarms{about="transit"}) > 0
         for: 0m
@@ -109,7 +137,7 @@ groups:
         annotations:
           summary: "A container that moves under a permit has not arrived"
           description: "Unacknowledged transit alarms: {{ $value }}."
-          runbook_url: docs/runbook.md#portcullistransitoverdue
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullistransitoverdue'
       - alert: PortcullisCollector
         expr: max(portcullis_alarms{about="collector"}) > 0
         for: 0m
@@ -118,7 +146,7 @@ groups:
         annotations:
           summary: "A container's collector failed the identity check, is on a watch list or was not screened"
           description: "Unacknowledged collector alarms: {{ $value }}."
-          runbook_url: docs/runbook.md#portculliscollector
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portculliscollector'
       - alert: PortcullisSuspiciousScan
         expr: max(portcullis_alarms{about="scan"}) > 0
         for: 0m
@@ -127,7 +155,7 @@ groups:
         annotations:
           summary: "A container with a suspicious scan still waits for its manifest or a lane"
           description: "Such containers: {{ $value }}."
-          runbook_url: docs/runbook.md#portcullissuspiciousscan
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullissuspiciousscan'
       - alert: PortcullisImageReview
         expr: max(portcullis_alarms{about="image-review"}) > 0
         for: 15m
@@ -136,25 +164,25 @@ groups:
         annotations:
           summary: "The reading room needs an image analyst or a senior officer"
           description: "Alarms about image review: {{ $value }}."
-          runbook_url: docs/runbook.md#portcullisimagereview
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisimagereview'
       - alert: PortcullisScannerQuiet
-        expr: max(portcullis_alarms{about="scanner"}) > 0
+        expr: max by (terminal, lane, device) (portcullis_terminal_alarms{about="scanner"}) > 0
         for: 0m
         labels:
           severity: warning
         annotations:
-          summary: "An installed scanner delivers no scans"
-          description: "Quiet scanners: {{ $value }}."
-          runbook_url: docs/runbook.md#portcullisscannerquiet
+          summary: "{{ $labels.device }} delivers no scans at {{ $labels.terminal }}{{ with $labels.lane }}, lane {{ . }}{{ end }}"
+          description: "`portcullis scanner ls` gives its state."
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisscannerquiet'
       - alert: PortcullisScanUnreadable
-        expr: max(portcullis_alarms{about="record"}) > 0
+        expr: max by (terminal, lane, device) (portcullis_terminal_alarms{about="record"}) > 0
         for: 0m
         labels:
           severity: warning
         annotations:
-          summary: "A scanner's record cannot be read in full"
-          description: "Scanners with such records: {{ $value }}."
-          runbook_url: docs/runbook.md#portcullisscanunreadable
+          summary: "A record of {{ $labels.device }} cannot be read in full at {{ $labels.terminal }}{{ with $labels.lane }}, lane {{ . }}{{ end }}"
+          description: "`portcullis alarm ls` gives the cause."
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisscanunreadable'
       - alert: PortcullisGatewayDown
         expr: up{job=~"portcullis-(scanner|edi)"} == 0
         for: 2m
@@ -163,7 +191,7 @@ groups:
         annotations:
           summary: "A gateway is down: {{ $labels.instance }}"
           description: "Its scans, documents or holds are not being delivered."
-          runbook_url: docs/runbook.md#portcullisgatewaydown
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisgatewaydown'
       - alert: PortcullisGatewayFailing
         expr: portcullis_gateway_failing > 0 or portcullis_edi_inbox_failing > 0 or portcullis_edi_statuses_failing > 0
         for: 5m
@@ -172,7 +200,7 @@ groups:
         annotations:
           summary: "A gateway is failing: {{ $labels.instance }}"
           description: "It cannot use a folder or reach the cluster."
-          runbook_url: docs/runbook.md#portcullisgatewayfailing
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisgatewayfailing'
       - alert: PortcullisGatewayStalled
         expr: >-
           time() - portcullis_gateway_last_listing_timestamp_seconds > 600 unless increase(portcullis_gateway_submissions_total[10m]) > 0
@@ -183,7 +211,7 @@ groups:
         annotations:
           summary: "A gateway makes no progress: {{ $labels.instance }}"
           description: "For ten minutes it has not listed its folder or updated its outboxes. A mount may be hung."
-          runbook_url: docs/runbook.md#portcullisgatewaystalled
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisgatewaystalled'
       - alert: PortcullisGatewayRefusesNodes
         expr: portcullis_gateway_refused_nodes > 0 or portcullis_edi_refused_nodes > 0
         for: 5m
@@ -192,7 +220,7 @@ groups:
         annotations:
           summary: "A gateway reaches another cluster: {{ $labels.instance }}"
           description: "A node of a former or unrelated cluster responds at one of its endpoints."
-          runbook_url: docs/runbook.md#portcullisgatewayrefusesnodes
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisgatewayrefusesnodes'
       - alert: PortcullisReadingBacklog
         expr: max(portcullis_image_review_oldest_seconds) > 1800
         for: 5m
@@ -201,7 +229,7 @@ groups:
         annotations:
           summary: "An image has waited over 30 minutes for an analyst"
           description: "Containers wait until their images are read."
-          runbook_url: docs/runbook.md#portcullisreadingbacklog
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisreadingbacklog'
       - alert: PortcullisBackupFailed
         expr: max(portcullis_alarms{about="backup"}) > 0
         for: 0m
@@ -210,7 +238,7 @@ groups:
         annotations:
           summary: "A backup or test restore has failed or is overdue"
           description: "`portcullis alarm ls` gives the cause."
-          runbook_url: docs/runbook.md#portcullisbackupfailed
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisbackupfailed'
       - alert: PortcullisReleasesFrozen
         expr: max(portcullis_releases_frozen) > 0
         for: 0m
@@ -219,7 +247,7 @@ groups:
         annotations:
           summary: "Releases are frozen after a restore"
           description: "No container may leave until two officers confirm."
-          runbook_url: docs/runbook.md#portcullisreleasesfrozen
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisreleasesfrozen'
       - alert: PortcullisRecoveryUnchecked
         expr: max(portcullis_alarms{about="recovery"}) > max(portcullis_releases_frozen)
         for: 0m
@@ -228,25 +256,25 @@ groups:
         annotations:
           summary: "A stopped container may have left around a restore"
           description: "A loss was reported late, or containers left between the backup and the restore."
-          runbook_url: docs/runbook.md#portcullisrecoveryunchecked
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisrecoveryunchecked'
       - alert: PortcullisHoldUndelivered
-        expr: max(portcullis_alarms{about="undelivered"}) > 0
+        expr: max by (terminal) (portcullis_terminal_alarms{about="undelivered"}) > 0
         for: 0m
         labels:
           severity: critical
         annotations:
-          summary: "A hold has not reached its terminal"
-          description: "Terminals affected: {{ $value }}."
-          runbook_url: docs/runbook.md#portcullisholdundelivered
+          summary: "A hold has not reached {{ $labels.terminal }}"
+          description: "The terminal may let a stopped container leave."
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisholdundelivered'
       - alert: PortcullisDocumentRefused
-        expr: max(portcullis_alarms{about="refused"}) > 0
+        expr: max by (terminal) (portcullis_terminal_alarms{about="refused"}) > 0
         for: 0m
         labels:
           severity: warning
         annotations:
-          summary: "A document was refused, in whole or in part"
-          description: "Terminals affected: {{ $value }}."
-          runbook_url: docs/runbook.md#portcullisdocumentrefused
+          summary: "A document for {{ $labels.terminal }} was refused, in whole or in part"
+          description: "`portcullis alarm ls` gives the cause."
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisdocumentrefused'
       - alert: PortcullisSelectionStalled
         expr: max(portcullis_alarms{about="selection"}) > 0
         for: 0m
@@ -255,7 +283,7 @@ groups:
         annotations:
           summary: "Containers have waited too long for their selection"
           description: "Unacknowledged selection alarms: {{ $value }}."
-          runbook_url: docs/runbook.md#portcullisselectionstalled
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisselectionstalled'
       - alert: PortcullisManifestOverdue
         expr: max(portcullis_alarms{about="manifest"}) > 0
         for: 0m
@@ -264,7 +292,7 @@ groups:
         annotations:
           summary: "Containers are waiting for an overdue manifest"
           description: "Unacknowledged manifest alarms: {{ $value }}."
-          runbook_url: docs/runbook.md#portcullismanifestoverdue
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullismanifestoverdue'
       - alert: PortcullisStorageOverdue
         expr: max(portcullis_alarms{about="storage"}) > 0
         for: 0m
@@ -273,7 +301,7 @@ groups:
         annotations:
           summary: "Containers have passed their storage deadline"
           description: "Unacknowledged storage alarms: {{ $value }}."
-          runbook_url: docs/runbook.md#portcullisstorageoverdue
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisstorageoverdue'
       - alert: PortcullisDecidedAlone
         expr: max(portcullis_alarms{about=~"alone|account"}) > 0
         for: 0m
@@ -282,16 +310,16 @@ groups:
         annotations:
           summary: "A decision bypassed four-eyes approval"
           description: "Such decisions awaiting review: {{ $value }}."
-          runbook_url: docs/runbook.md#portcullisdecidedalone
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisdecidedalone'
       - alert: PortcullisQueueOld
-        expr: max(portcullis_oldest_queued_seconds) > 7200
+        expr: max by (terminal) (portcullis_terminal_oldest_queued_seconds) > 7200
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: "Waiting times for a lane are long"
+          summary: "Waiting times for a lane are long at {{ $labels.terminal }}"
           description: "The oldest queued container has waited {{ $value | humanizeDuration }}."
-          runbook_url: docs/runbook.md#portcullisqueueold
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisqueueold'
       - alert: PortcullisWitnessFailing
         expr: max(portcullis_alarms{about="witness"}) > 0
         for: 0m
@@ -300,7 +328,7 @@ groups:
         annotations:
           summary: "A witness does not cosign the decision log"
           description: "It refuses checkpoints or does not respond, so it does not protect new entries."
-          runbook_url: docs/runbook.md#portculliswitnessfailing
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portculliswitnessfailing'
       - alert: PortcullisAlgorithmDown
         expr: min by (model, version) (portcullis_algorithm_up) == 0
         for: 1m
@@ -309,7 +337,7 @@ groups:
         annotations:
           summary: "The external algorithm {{ $labels.model }}:{{ $labels.version }} is unavailable"
           description: "Containers that require it are held."
-          runbook_url: docs/runbook.md#portcullisalgorithmdown
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisalgorithmdown'
       - alert: PortcullisWebhookStalled
         expr: max(portcullis_alarms{about="webhook"}) > 0
         for: 0m
@@ -318,7 +346,7 @@ groups:
         annotations:
           summary: "A webhook's receiver does not get new holds and releases"
           description: "Webhooks that are stalled or suspended: {{ $value }}."
-          runbook_url: docs/runbook.md#portculliswebhookstalled
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portculliswebhookstalled'
       - alert: PortcullisPartnerNotChecked
         expr: max(portcullis_alarms{about="partner"}) > 0
         for: 0m
@@ -327,7 +355,7 @@ groups:
         annotations:
           summary: "Containers are not checked against a partner agency's list"
           description: "Partners that cannot be asked: {{ $value }}."
-          runbook_url: docs/runbook.md#portcullispartnernotchecked
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullispartnernotchecked'
       - alert: PortcullisWatchListStale
         expr: max(portcullis_alarms{about="list"}) > 0
         for: 0m
@@ -336,7 +364,7 @@ groups:
         annotations:
           summary: "A watch list is stale or unreadable"
           description: "Watch lists in alarm: {{ $value }}."
-          runbook_url: docs/runbook.md#portculliswatchliststale
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portculliswatchliststale'
       - alert: PortcullisDrawChanged
         expr: max(portcullis_alarms{about="draw"}) > 0
         for: 0m
@@ -345,7 +373,7 @@ groups:
         annotations:
           summary: "The random draw has a new key, or a policy selects fewer containers"
           description: "A second person has to confirm the change."
-          runbook_url: docs/runbook.md#portcullisdrawchanged
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisdrawchanged'
       - alert: PortcullisFairness
         expr: max(portcullis_alarms{about="fairness"}) > 0
         for: 0m
@@ -354,7 +382,7 @@ groups:
         annotations:
           summary: "A group of containers is treated worse than others of equal risk"
           description: "The fairness report names the group."
-          runbook_url: docs/runbook.md#portcullisfairness
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisfairness'
       - alert: PortcullisRollout
         expr: max(portcullis_alarms{about=~"rollout|observe"}) > 0
         for: 0m
@@ -363,7 +391,7 @@ groups:
         annotations:
           summary: "A canary was rolled back, a checkpoint was lowered, or a lane stopped enforcing"
           description: "Such changes awaiting review: {{ $value }}."
-          runbook_url: docs/runbook.md#portcullisrollout
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisrollout'
       - alert: PortcullisDrift
         expr: max(portcullis_alarms{about="drift"}) > 0
         for: 30m
@@ -372,7 +400,7 @@ groups:
         annotations:
           summary: "Detectors or cargo differ from the policy's training data"
           description: "Drift charts in alarm: {{ $value }}."
-          runbook_url: docs/runbook.md#portcullisdrift
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisdrift'
       - alert: PortcullisClockOff
         expr: abs(portcullis_clock_error_seconds) > 2
         for: 1m
@@ -381,7 +409,7 @@ groups:
         annotations:
           summary: "Clock skew on a node: {{ $labels.instance }}"
           description: "Its clock differs from the other nodes by {{ $value }} s. It cannot be the leader until the clock is corrected."
-          runbook_url: docs/runbook.md#portcullisclockoff
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisclockoff'
       - alert: PortcullisDiskFull
         expr: portcullis_disk_free_bytes / portcullis_disk_bytes < 0.1 and portcullis_disk_free_bytes < 20e9
         for: 5m
@@ -390,7 +418,7 @@ groups:
         annotations:
           summary: "A disk is nearly full: {{ $labels.instance }}"
           description: "{{ $value | humanizePercentage }} of the disk is free."
-          runbook_url: docs/runbook.md#portcullisdiskfull
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisdiskfull'
       - alert: PortcullisReadingsAtRisk
         expr: max(portcullis_readings_alone + portcullis_readings_missing) > 0 and on() count(up{job="portcullis"} == 1) > 1
         for: 30m
@@ -399,7 +427,7 @@ groups:
         annotations:
           summary: "Raw readings are under-replicated"
           description: "Readings that another disk failure could lose: {{ $value }}."
-          runbook_url: docs/runbook.md#portcullisreadingsatrisk
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisreadingsatrisk'
       - alert: PortcullisReadingsLost
         expr: sum(portcullis_readings_lost) > 0
         for: 0m
@@ -408,7 +436,7 @@ groups:
         annotations:
           summary: "Raw readings are lost"
           description: "Readings that decisions were based on and that no node has: {{ $value }}."
-          runbook_url: docs/runbook.md#portcullisreadingslost
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisreadingslost'
       - alert: PortcullisStoreFaulty
         expr: portcullis_store_faulty > 0
         for: 1m
@@ -417,7 +445,7 @@ groups:
         annotations:
           summary: "A store is damaged or full: {{ $labels.instance }}"
           description: "Its directory is {{ $labels.store }}. `portcullis cluster status` gives the cause and the remedy."
-          runbook_url: docs/runbook.md#portcullisstorefaulty
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisstorefaulty'
       - alert: PortcullisPersonalDataMissing
         expr: portcullis_personal_records_missing > 0
         for: 30m
@@ -426,7 +454,7 @@ groups:
         annotations:
           summary: "A node lacks personal records: {{ $labels.instance }}"
           description: "Records that it still has to fetch: {{ $value }}."
-          runbook_url: docs/runbook.md#portcullispersonaldatamissing
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullispersonaldatamissing'
       - alert: PortcullisPersonalDataLost
         expr: max(portcullis_personal_records_lost) > 0
         for: 0m
@@ -435,7 +463,7 @@ groups:
         annotations:
           summary: "Personal records are lost"
           description: "Names, photos, lists or keys that no node has: {{ $value }}."
-          runbook_url: docs/runbook.md#portcullispersonaldatalost
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullispersonaldatalost'
       - alert: PortcullisCertificateEnds
         expr: portcullis_certificate_end_seconds - time() < 7 * 86400 unless portcullis_certificate_end_seconds - time() > (portcullis_certificate_end_seconds - portcullis_certificate_start_seconds) / 4
         for: 5m
@@ -444,7 +472,7 @@ groups:
         annotations:
           summary: "A node certificate expires soon: {{ $labels.instance }}"
           description: "It expires in {{ $value | humanizeDuration }}. The other nodes will then reject this node."
-          runbook_url: docs/runbook.md#portculliscertificateends
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portculliscertificateends'
       - alert: PortcullisClientCertificateEnds
         expr: max by (name) (portcullis_client_certificate_end_seconds) - time() < 7 * 86400 unless max by (name) (portcullis_client_certificate_end_seconds) - time() > max by (name) (portcullis_client_certificate_end_seconds - portcullis_client_certificate_start_seconds) / 4
         for: 5m
@@ -453,7 +481,7 @@ groups:
         annotations:
           summary: "The certificate of {{ $labels.name }} expires soon"
           description: "After it expires, the nodes will reject this client."
-          runbook_url: docs/runbook.md#portcullisclientcertificateends
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisclientcertificateends'
       - alert: PortcullisRevocationListStale
         expr: portcullis_crl_next_update_seconds < time()
         for: 1h
@@ -462,7 +490,7 @@ groups:
         annotations:
           summary: "A revocation list is out of date: {{ $labels.instance }}"
           description: "This node still accepts certificates that were revoked after the list was issued."
-          runbook_url: docs/runbook.md#portcullisrevocationliststale
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisrevocationliststale'
       - alert: PortcullisRevocationListRejected
         expr: portcullis_crl_rejected == 1
         for: 1m
@@ -471,7 +499,7 @@ groups:
         annotations:
           summary: "A revocation list was rejected: {{ $labels.instance }}"
           description: "The previous lists stay in force, but this node may miss new revocations."
-          runbook_url: docs/runbook.md#portcullisrevocationlistrejected
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisrevocationlistrejected'
       - alert: PortcullisRevocationListBehind
         expr: portcullis_crl_this_update_seconds < scalar(max(portcullis_crl_this_update_seconds))
         for: 15m
@@ -480,7 +508,7 @@ groups:
         annotations:
           summary: "Another node has a newer revocation list: {{ $labels.instance }}"
           description: "This node may accept certificates that the others refuse."
-          runbook_url: docs/runbook.md#portcullisrevocationlistbehind
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisrevocationlistbehind'
       - alert: PortcullisBackupOld
         expr: time() - max(portcullis_backup_timestamp_seconds) > 26 * 3600 and on() max(portcullis_uptime_seconds) > 26 * 3600 or time() - (max(portcullis_backup_timestamp_seconds) > 0) > 26 * 3600
         for: 10m
@@ -489,7 +517,7 @@ groups:
         annotations:
           summary: "There is no recent backup"
           description: "No node has completed a successful backup in the last 26 hours."
-          runbook_url: docs/runbook.md#portcullisbackupold
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisbackupold'
       - alert: PortcullisStandbyLagging
         expr: max by (standby) (portcullis_standby_lag_seconds) > 30
         for: 5m
@@ -498,7 +526,7 @@ groups:
         annotations:
           summary: "The standby node-{{ $labels.standby }} is lagging or down"
           description: "Losing the main site now would lose more than 30 seconds of data."
-          runbook_url: docs/runbook.md#portcullisstandbylagging
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisstandbylagging'
       - alert: PortcullisNoOffSiteCopy
         expr: time() - max(portcullis_backup_off_site_timestamp_seconds) > 26 * 3600 unless on() max(portcullis_standby_off_site) == 1
         for: 1h
@@ -507,7 +535,7 @@ groups:
         annotations:
           summary: "No copy of the data is off site"
           description: "There is no standby in a zone of its own, and no off-site backup from the last 26 hours."
-          runbook_url: docs/runbook.md#portcullisnooffsitecopy
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisnooffsitecopy'
       - alert: PortcullisRestoreTestFailed
         expr: portcullis_restore_test_failed > 0
         for: 10m
@@ -516,7 +544,7 @@ groups:
         annotations:
           summary: "A test restore failed: {{ $labels.instance }}"
           description: "The newest backup of this node is damaged or incomplete, or could not be read."
-          runbook_url: docs/runbook.md#portcullisrestoretestfailed
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisrestoretestfailed'
       - alert: PortcullisRestoreTestOld
         expr: max(portcullis_restore_test_timestamp_seconds) == 0 and on() max(portcullis_uptime_seconds) > 8 * 86400 or time() - (max(portcullis_restore_test_timestamp_seconds) > 0) > 8 * 86400
         for: 10m
@@ -525,7 +553,7 @@ groups:
         annotations:
           summary: "There is no recent test restore"
           description: "No test restore has passed in the last 8 days."
-          runbook_url: docs/runbook.md#portcullisrestoretestold
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisrestoretestold'
       - alert: PortcullisArchiveFailing
         expr: max(portcullis_archive_failing) > 0
         for: 10m
@@ -534,7 +562,7 @@ groups:
         annotations:
           summary: "Uploads to the archive are failing"
           description: "Readings stay on the nodes' disks, which will fill up."
-          runbook_url: docs/runbook.md#portcullisarchivefailing
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisarchivefailing'
       - alert: PortcullisTaskFailing
         expr: >-
           increase(portcullis_task_panics_total[10m]) > 0 or increase(portcullis_task_errors_total[10m]) > 20
@@ -545,7 +573,7 @@ groups:
         annotations:
           summary: "The background task {{ $labels.task }} is failing: {{ $labels.instance }}"
           description: "It has panicked, keeps failing, or cannot keep up with the decision log."
-          runbook_url: docs/runbook.md#portcullistaskfailing
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullistaskfailing'
       - alert: PortcullisSecurity
         expr: max(portcullis_alarms{about="security"}) > 0
         for: 0m
@@ -554,7 +582,7 @@ groups:
         annotations:
           summary: "Possible attack or misuse"
           description: "Repeated authentication failures, denied calls, forged readings or bulk reads."
-          runbook_url: docs/runbook.md#portcullissecurity
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullissecurity'
       - alert: PortcullisDrill
         expr: max by (drill) (portcullis_drill) > 0
         for: 0m
@@ -563,4 +591,4 @@ groups:
         annotations:
           summary: "A drill is running: {{ $labels.drill }}"
           description: "Other node alerts may be caused by the drill. No alert is silenced."
-          runbook_url: docs/runbook.md#portcullisdrill
+          runbook_url: '{{ or $externalLabels.portcullis_runbook "file:///usr/share/doc/portcullis/docs/runbook.md" }}#portcullisdrill'

@@ -1,6 +1,9 @@
 # Scrapes the nodes of a cluster. Each node serves metrics at /metrics on its API port.
 global:
   scrape_interval: 15s
+  # Put docs/runbook.md, or its page in the built manual, where a pager can open it. Every alert then links to its section.
+  # external_labels:
+  #   portcullis_runbook: URL
 
 rule_files:
   - alerts.yml

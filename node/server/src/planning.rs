@@ -39,10 +39,16 @@ pub(crate) fn start(
             while_leader(consensus.node(), consensus.leadership(), &stop, work).await;
         }
     );
-    supervise!(tasks, "outlook", stop, [consensus, heartbeats, port_time], async move {
-        let work = |term_ended| review::watch(&consensus, &heartbeats, &port_time, term_ended);
-        while_leader(consensus.node(), consensus.leadership(), &stop, work).await;
-    });
+    supervise!(
+        tasks,
+        "outlook",
+        stop,
+        [outlooks, consensus, heartbeats, port_time],
+        async move {
+            let work = |term_ended| review::watch(&outlooks, &consensus, &heartbeats, &port_time, term_ended);
+            while_leader(consensus.node(), consensus.leadership(), &stop, work).await;
+        }
+    );
     supervise!(
         tasks,
         "queue-history",

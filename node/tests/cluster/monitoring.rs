@@ -135,7 +135,7 @@ impl Prometheus {
     }
 
     async fn wait_for_panel_data(&self, dashboard: &str) {
-        for expression in panel_queries(dashboard) {
+        for expression in panel_queries(dashboard, ".*", ".*") {
             self.wait_for_data(&expression).await;
         }
     }
@@ -154,14 +154,31 @@ impl Prometheus {
     }
 }
 
-/// Returns the PromQL expressions of all panels in a dashboard.
-fn panel_queries(file: &str) -> Vec<String> {
+/// Returns the PromQL expressions of all panels in a dashboard, with these values for its variables.
+fn panel_queries(file: &str, terminal: &str, lane: &str) -> Vec<String> {
     let dashboard: Value = serde_json::from_slice(&std::fs::read(deploy_path(file)).unwrap()).unwrap();
     let panels = dashboard["panels"].as_array().unwrap().iter();
     let targets = panels.flat_map(|panel| panel["targets"].as_array().unwrap());
     targets
-        .map(|target| target["expr"].as_str().unwrap().to_owned())
+        .map(|target| {
+            target["expr"]
+                .as_str()
+                .unwrap()
+                .replace("$terminal", terminal)
+                .replace("$lane", lane)
+        })
         .collect()
+}
+
+/// Checks a node's metrics with `promtool`, which comes with Prometheus.
+async fn assert_promtool_accepts_metrics(node: &str) {
+    let (_, page) = http_get(node, "/metrics").await.unwrap();
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(file.path(), page).unwrap();
+    let mut promtool = Command::new("promtool");
+    promtool.args(["check", "metrics"]).stdin(file.reopen().unwrap());
+    let output = promtool.output().await.unwrap();
+    assert!(output.status.success(), "{output:?}");
 }
 
 /// Sends SIGKILL to the given nodes. The demo restarts them.
@@ -192,6 +209,23 @@ async fn every_panel_has_data_and_faults_fire_and_resolve_alerts() {
     assert_eq!(http_get(&nodes[0], "/readyz").await.unwrap().0, 200);
     for file in ["grafana/port.json", "grafana/cluster.json"] {
         prometheus.wait_for_panel_data(file).await;
+    }
+    // A selected lane has data too, and no other lane shows.
+    let scanning = "portcullis_lane_cycle_seconds and on (lane) portcullis_lane_scans_total > 0";
+    prometheus.wait_for_data(scanning).await;
+    let selected = prometheus.query(scanning).await.unwrap().remove(0);
+    let [terminal, lane] = ["terminal", "lane"].map(|label| selected["metric"][label].as_str().unwrap());
+    for expression in panel_queries("grafana/port.json", terminal, lane) {
+        prometheus.wait_for_data(&expression).await;
+        for series in prometheus.query(&expression).await.unwrap() {
+            assert!(
+                series["metric"]["lane"].as_str().is_none_or(|found| found == lane),
+                "{expression}: {series}"
+            );
+        }
+    }
+    for node in &nodes {
+        assert_promtool_accepts_metrics(node).await;
     }
 
     // A held container leaves through a gate, and an officer acknowledges the alarm.
@@ -329,6 +363,15 @@ fn trace_spans(collector_log: &str, trace: &str) -> Vec<(String, String)> {
     spans
 }
 
+/// Returns the values of one field of all spans in the collector's log.
+fn span_fields(collector_log: &str, field: &str) -> BTreeSet<String> {
+    let fields = collector_log.lines().filter_map(|line| line.split_once(':'));
+    let values = fields
+        .filter(|(name, _)| name.trim() == field)
+        .map(|(_, value)| value.trim());
+    values.filter(|value| !value.is_empty()).map(str::to_owned).collect()
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: telemetry"]
 async fn held_container_has_a_trace_with_spans_from_all_nodes() {
@@ -355,6 +398,8 @@ async fn held_container_has_a_trace_with_spans_from_all_nodes() {
                 "screen a container",
                 "wait for a lane",
                 "scan",
+                "radiography",
+                "radiation",
                 "conclude",
                 "commit",
                 "order the barrier",
@@ -369,6 +414,17 @@ async fn held_container_has_a_trace_with_spans_from_all_nodes() {
             seen.push(spans);
         }
         Err(format!("{seen:?}"))
+    })
+    .await;
+
+    // The last line of the log may be incomplete.
+    let received = std::fs::read_to_string(&collector_log).unwrap();
+    let parents = span_fields(received.rsplit_once('\n').unwrap().0, "Parent ID");
+    assert!(!parents.is_empty());
+    eventually("every span's parent arrives", async || {
+        let spans = span_fields(&std::fs::read_to_string(&collector_log).unwrap(), "ID");
+        let missing = Vec::from_iter(parents.difference(&spans));
+        missing.is_empty().then_some(()).ok_or(format!("{missing:?}"))
     })
     .await;
 

@@ -38,6 +38,7 @@ pub(crate) struct Outlooks {
     /// Locked while an outlook is played, so that callers wait for one result instead of each taking a processor.
     latest: Arc<tokio::sync::Mutex<Latest>>,
     history: Arc<Mutex<BTreeMap<TerminalId, VecDeque<QueuePoint>>>>,
+    endangered: Arc<Mutex<BTreeMap<TerminalId, u64>>>,
 }
 
 impl Outlooks {
@@ -67,6 +68,15 @@ impl Outlooks {
     pub(crate) fn history(&self, terminal: &TerminalId) -> Vec<QueuePoint> {
         let history = self.history.lock().unwrap_or_else(PoisonError::into_inner);
         history.get(terminal).into_iter().flatten().copied().collect()
+    }
+
+    /// Returns how many deadlines each terminal will miss, by this node's latest review as the leader.
+    pub(crate) fn endangered(&self) -> BTreeMap<TerminalId, u64> {
+        self.endangered.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    pub(super) fn set_endangered(&self, counts: BTreeMap<TerminalId, u64>) {
+        *self.endangered.lock().unwrap_or_else(PoisonError::into_inner) = counts;
     }
 
     /// Samples the queues until `stop` is cancelled.

@@ -18,7 +18,7 @@ use portcullis_planning::outlook::{Depth, Outlook};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use super::AbsentDevices;
+use super::{AbsentDevices, Outlooks};
 use crate::clock::PortTime;
 use crate::heartbeat::Heartbeats;
 
@@ -36,15 +36,20 @@ struct Seen {
     causes: Option<BTreeMap<AlarmKey, Detail>>,
     /// The lanes of each terminal that had an obstacle.
     unable: BTreeMap<TerminalId, Vec<LaneId>>,
+    /// The number of deadlines that each terminal will miss.
+    endangered: BTreeMap<TerminalId, u64>,
 }
 
 pub(super) async fn watch(
+    outlooks: &Outlooks,
     consensus: &Consensus,
     heartbeats: &Heartbeats,
     port_time: &PortTime,
     stop: CancellationToken,
 ) {
     let (mut pause, mut seen) = (ELECTION_GRACE, Seen::default());
+    // Forget the figures of an earlier term.
+    outlooks.set_endangered(BTreeMap::new());
     while tokio::time::timeout(pause, stop.cancelled()).await.is_err() {
         let (ledger, began) = (Arc::clone(&consensus.view().ledger), Instant::now());
         let commands = match ledger.is_rule_active(Rule::LanesArePlanned) {
@@ -54,6 +59,7 @@ pub(super) async fn watch(
             }
             false => Vec::new(),
         };
+        outlooks.set_endangered(std::mem::take(&mut seen.endangered));
         pause = INTERVAL.max(began.elapsed() * PAUSE_FACTOR);
         super::propose(consensus, commands, &stop).await;
     }
@@ -65,6 +71,7 @@ impl Seen {
         let (mut causes, mut windows) = (BTreeMap::new(), Vec::new());
         for workload in workloads {
             let outlook = Outlook::play(workload, Depth::Brief);
+            self.endangered.insert(workload.terminal.clone(), outlook.missed.likely);
             causes.extend(alarm_causes(workload, &outlook));
             let unable = workload.lanes.iter().filter(|lane| lane.obstacle.is_some());
             let unable = Vec::from_iter(unable.map(|lane| lane.lane));

@@ -229,9 +229,11 @@ fn health_routes(services: GrpcServices) -> axum::Router {
             Err(reason) => (StatusCode::SERVICE_UNAVAILABLE, format!("{reason}\n")),
         }
     };
-    let metrics = |State(services): State<GrpcServices>| async move {
-        let text = block_in_place(|| metric::render_openmetrics(&services.collect_metrics()));
-        ([(CONTENT_TYPE, metric::CONTENT_TYPE)], text)
+    let metrics = |State(services): State<GrpcServices>, headers: HeaderMap| async move {
+        let accept = headers.get("accept").and_then(|accept| accept.to_str().ok());
+        let format = metric::TextFormat::accepted_by(accept.unwrap_or_default());
+        let text = block_in_place(|| metric::render(&services.collect_metrics(), format));
+        ([("content-type", format.content_type()), ("vary", "accept")], text)
     };
     axum::Router::new()
         .route("/healthz", get(|| async { "alive\n" }))

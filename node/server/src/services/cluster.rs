@@ -171,7 +171,7 @@ impl ClusterService for GrpcServices {
             status: Some(self.node.node_status()),
             configuration: recent::redact_person_names(&configuration),
             // The node's metrics.
-            figures: block_in_place(|| metric::render_openmetrics(&self.metrics.collect())),
+            figures: block_in_place(|| metric::render(&self.metrics.collect(), metric::TextFormat::OpenMetrics)),
             log: recent::lines(),
         }))
     }

@@ -20,7 +20,10 @@ use super::Core;
 use crate::archive::Archive;
 use crate::backup;
 use crate::inference::Inference;
+use crate::planning::{AbsentDevices, Outlooks};
 use crate::telemetry::calls::RpcDurations;
+use crate::telemetry::labels::SiteLabels;
+use crate::telemetry::lane_gauges::LaneGauges;
 use crate::telemetry::memory::MemoryMetrics;
 use crate::telemetry::metric::MetricFamily;
 use crate::telemetry::port::PortMetrics;
@@ -30,6 +33,7 @@ pub(super) struct MetricSources {
     pub(super) core: Arc<Core>,
     pub(super) call_durations: RpcDurations,
     pub(super) port: PortMetrics,
+    pub(super) outlooks: Outlooks,
     pub(super) memory: MemoryMetrics,
     pub(super) webhooks: crate::webhooks::Webhooks,
     pub(super) inference: Inference,
@@ -57,7 +61,7 @@ impl MetricSources {
                 .consensus
                 .with_ledger(|ledger| reading_room_metrics(ledger, self.core.now(ledger))),
         );
-        metrics.extend(self.port.metrics());
+        metrics.extend(self.lane_metrics());
         metrics.extend(self.inference.metrics());
         metrics.extend(self.webhooks.metrics());
         metrics.push(self.call_durations.metric());
@@ -397,6 +401,33 @@ impl MetricSources {
                     .with_unit("seconds")
                     .with_point(Vec::new(), error as f64 / 1000.0),
             );
+        }
+        metrics
+    }
+
+    /// Returns the metrics that name terminals and lanes, and the other counters of the decision log.
+    fn lane_metrics(&self) -> Vec<MetricFamily> {
+        let core = &self.core;
+        let ledger = Arc::clone(&core.consensus.view().ledger);
+        let (labels, absent) = (
+            SiteLabels::new(&ledger),
+            AbsentDevices::reported(&ledger, &core.heartbeats),
+        );
+        let gauges = LaneGauges {
+            ledger: &ledger,
+            labels: &labels,
+            now: core.now(&ledger),
+            is_absent: &|lane, device| absent.contains(lane, device),
+        };
+        let mut metrics = self.port.metrics(&ledger, &labels);
+        metrics.push(gauges.alarms());
+        // The stale queues and states of a partitioned node would win a `max` over the nodes.
+        let has_quorum = *core.heartbeats.quorum().borrow();
+        if has_quorum {
+            metrics.extend(gauges.metrics());
+        }
+        if has_quorum && core.consensus.is_leader() {
+            metrics.push(gauges.endangered(self.outlooks.endangered()));
         }
         metrics
     }

@@ -320,7 +320,7 @@ impl GrpcServices {
             editions: Component::new(sharing::EditionCache::default()),
             instructions: Component::new(feed),
             lane_stats: Component::new(deps.last_hour),
-            outlooks: Component::new(outlooks),
+            outlooks: Component::new(outlooks.clone()),
             leases: Component::new(leases::Leases::default()),
             watch_lists: Component::new(watch_lists),
             members: Component::new(membership::MembershipManager {
@@ -332,6 +332,7 @@ impl GrpcServices {
                 core: core(),
                 call_durations: deps.calls,
                 port: deps.counted,
+                outlooks,
                 memory: Default::default(),
                 webhooks: webhooks.clone(),
                 inference: deps.inference.clone(),

@@ -40,11 +40,10 @@ impl Core {
         let Some((tracer, collector)) = self.trace_export.get() else {
             return;
         };
-        if !tracer.is_sampled(no, open)
-            && !self
-                .consensus
-                .with_ledger(|ledger| ledger.inspection(no).is_some_and(|case| tracer.has_trace(case)))
-        {
+        let is_traced = self
+            .consensus
+            .with_ledger(|ledger| tracer.traces_barrier(no, open, ledger.inspection(no).map(AsRef::as_ref)));
+        if !is_traced {
             return;
         }
         let mut span = tracer.child_span(no, "order the barrier", entry);
@@ -55,7 +54,6 @@ impl Core {
         span.end = collector.now_ns();
         span.begin = concluded_ns.unwrap_or(span.end).min(span.end);
         span.node = Some(self.config.node.id);
-        // Add a span attribute.
         span.about
             .push(("portcullis.barrier", if open { "open" } else { "shut" }.to_owned()));
         collector.send_span(span);

@@ -116,7 +116,7 @@ pub fn status_code_name(code: Code) -> &'static str {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::telemetry::metric::render_openmetrics;
+    use crate::telemetry::metric::{TextFormat, render};
 
     #[tokio::test(start_paused = true)]
     async fn counts_calls_by_method_and_status_with_unknown_methods_as_other() {
@@ -135,7 +135,7 @@ mod tests {
         call(Some("portcullis.v1.InspectionService/Announce"), None).await;
         call(Some("portcullis.v1.InspectionService/Announce"), Some("14")).await;
         call(None, Some("12")).await;
-        let text = render_openmetrics(&[durations.metric()]);
+        let text = render(&[durations.metric()], TextFormat::OpenMetrics);
         for line in [
             r#"_bucket{rpc_method="portcullis.v1.InspectionService/Announce",rpc_response_status_code="OK",le="0.01"} 0"#,
             r#"_bucket{rpc_method="portcullis.v1.InspectionService/Announce",rpc_response_status_code="OK",le="0.025"} 1"#,

@@ -1,11 +1,44 @@
-//! Metrics, and their exposition in the OpenMetrics 1.0 text format, which Prometheus scrapes.
+//! Metrics, and their exposition in the text formats that Prometheus scrapes.
 //!
 //! Implemented here because the same metrics are also exported over OTLP, and no library produces both from one source.
 
 use std::fmt::Write as _;
 
-/// The HTTP content type of the exposition.
-pub const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
+/// A text format of the exposition.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum TextFormat {
+    /// Prometheus's format 0.0.4, which has no units or exemplars.
+    Plain,
+    /// OpenMetrics 1.0.
+    OpenMetrics,
+}
+
+impl TextFormat {
+    /// Chooses OpenMetrics only if an HTTP `Accept` header names it, with a weight above zero.
+    pub(crate) fn accepted_by(accept: &str) -> Self {
+        let names_openmetrics = |range: &str| {
+            let mut parts = range.split(';').map(str::trim);
+            parts
+                .next()
+                .is_some_and(|kind| kind.eq_ignore_ascii_case("application/openmetrics-text"))
+                && !parts.any(|part| {
+                    part.strip_prefix("q=")
+                        .is_some_and(|weight| weight.parse::<f32>() == Ok(0.0))
+                })
+        };
+        match accept.split(',').any(names_openmetrics) {
+            true => Self::OpenMetrics,
+            false => Self::Plain,
+        }
+    }
+
+    pub(crate) fn content_type(self) -> &'static str {
+        match self {
+            Self::Plain => "text/plain; version=0.0.4; charset=utf-8",
+            Self::OpenMetrics => "application/openmetrics-text; version=1.0.0; charset=utf-8",
+        }
+    }
+}
 
 /// The metric type.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -83,6 +116,14 @@ impl HistogramData {
         }
     }
 
+    /// Adds the values of a histogram with the same bounds, without its exemplars.
+    pub(super) fn merge(&mut self, other: &Self) {
+        for (count, more) in self.counts.iter_mut().zip(&other.counts) {
+            *count += more;
+        }
+        self.sum += other.sum;
+    }
+
     /// Returns the bounds, the count in each bucket, and the sum of all values.
     pub fn parts(&self) -> (&'static [f64], &[u64], f64) {
         (self.bounds, &self.counts, self.sum)
@@ -150,42 +191,46 @@ impl MetricFamily {
     }
 }
 
-/// Renders the metrics as OpenMetrics text.
-pub(crate) fn render_openmetrics(metrics: &[MetricFamily]) -> String {
+/// Renders the metrics as text.
+pub(crate) fn render(metrics: &[MetricFamily], format: TextFormat) -> String {
     let mut text = String::with_capacity(16 << 10);
     for metric in metrics.iter().filter(|metric| !metric.points.is_empty()) {
         // Writing to a `String` cannot fail.
-        let _ = write_metric(&mut text, metric);
+        let _ = write_metric(&mut text, metric, format);
     }
-    text.push_str("# EOF\n");
+    if format == TextFormat::OpenMetrics {
+        text.push_str("# EOF\n");
+    }
     text
 }
 
-fn write_metric(text: &mut String, metric: &MetricFamily) -> std::fmt::Result {
+fn write_metric(text: &mut String, metric: &MetricFamily, format: TextFormat) -> std::fmt::Result {
     let MetricFamily { name, unit, help, .. } = metric;
     let kind = match metric.kind {
         MetricKind::Gauge => "gauge",
         MetricKind::Counter => "counter",
         MetricKind::Histogram => "histogram",
     };
-    writeln!(text, "# TYPE {name} {kind}")?;
-    if !unit.is_empty() {
+    let suffix = if metric.kind == MetricKind::Counter {
+        "_total"
+    } else {
+        ""
+    };
+    // OpenMetrics names a counter's family without the suffix.
+    let family_suffix = if format == TextFormat::Plain { suffix } else { "" };
+    writeln!(text, "# TYPE {name}{family_suffix} {kind}")?;
+    if format == TextFormat::OpenMetrics && !unit.is_empty() {
         writeln!(text, "# UNIT {name} {unit}")?;
     }
-    writeln!(text, "# HELP {name} {help}")?;
+    writeln!(text, "# HELP {name}{family_suffix} {help}")?;
     for Point { labels, value } in &metric.points {
         match value {
             Value::Number(number) => {
-                let suffix = if metric.kind == MetricKind::Counter {
-                    "_total"
-                } else {
-                    ""
-                };
                 write!(text, "{name}{suffix}")?;
                 write_labels(text, labels, None)?;
                 writeln!(text, " {number}")?;
             }
-            Value::Spread(histogram) => write_histogram(text, name, labels, histogram)?,
+            Value::Spread(histogram) => write_histogram(text, name, labels, histogram, format)?,
         }
     }
     Ok(())
@@ -196,6 +241,7 @@ fn write_histogram(
     name: &str,
     labels: &[(&str, String)],
     histogram: &HistogramData,
+    format: TextFormat,
 ) -> std::fmt::Result {
     let mut count = 0;
     for (bucket, in_bucket) in histogram.counts.iter().enumerate() {
@@ -207,7 +253,10 @@ fn write_histogram(
         write!(text, "{name}_bucket")?;
         write_labels(text, labels, Some(&bound))?;
         write!(text, " {count}")?;
-        match &histogram.exemplars[bucket] {
+        match histogram.exemplars[bucket]
+            .as_ref()
+            .filter(|_| format == TextFormat::OpenMetrics)
+        {
             Some((value, trace)) => writeln!(text, " # {{trace_id=\"{trace}\"}} {value}")?,
             None => writeln!(text)?,
         }
@@ -240,7 +289,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn renders_openmetrics_text() {
+    fn renders_both_text_formats() {
         let mut histogram = HistogramData::with_bounds(&[0.1, 1.0]);
         for (value, trace) in [(0.05, None), (0.1, None), (0.5, Some("ab12")), (7.0, None)] {
             histogram.add(value, trace.map(str::to_owned));
@@ -272,6 +321,18 @@ wait_seconds_count{lane="1"} 4
 wait_seconds_sum{lane="1"} 7.65
 # EOF
 "##;
-        assert_eq!(render_openmetrics(&metrics), expected);
+        assert_eq!(render(&metrics, TextFormat::OpenMetrics), expected);
+        let plain = render(&metrics, TextFormat::Plain);
+        assert!(plain.contains("# TYPE decisions_total counter\n# HELP decisions_total Made.\ndecisions_total{"));
+        assert!(plain.contains("le=\"1\"} 3\n") && !plain.contains("# UNIT") && !plain.contains("# EOF"));
+    }
+
+    #[test]
+    fn openmetrics_is_sent_only_on_request() {
+        let prometheus = "application/openmetrics-text;version=1.0.0,text/plain;version=0.0.4;q=0.5,*/*;q=0.1";
+        assert_eq!(TextFormat::accepted_by(prometheus), TextFormat::OpenMetrics);
+        for accept in ["", "*/*", "text/plain", "text/plain, application/openmetrics-text; q=0"] {
+            assert_eq!(TextFormat::accepted_by(accept), TextFormat::Plain, "{accept}");
+        }
     }
 }

@@ -9,6 +9,7 @@
 //! | `calls` | call latency |
 //! | `memory` | the sizes of the ledger and the caches |
 //! | `port` | port metrics, counted from the decision log |
+//! | `lane_gauges`, `lane_counters`, `labels` | metrics by terminal, lane and device, and the caps on those labels |
 //! | `trace`, `trace_export` | the trace of each inspection, built from the decision log |
 //! | `collector`, `otlp`, `exporter`, `environment` | OTLP export: queues, messages, transports, settings |
 
@@ -16,6 +17,9 @@ pub mod calls;
 pub mod collector;
 mod environment;
 mod exporter;
+pub(crate) mod labels;
+mod lane_counters;
+pub(crate) mod lane_gauges;
 pub mod line;
 pub(crate) mod logging;
 pub(crate) mod memory;
@@ -24,6 +28,8 @@ mod otlp;
 pub mod port;
 pub mod recent;
 mod repeats;
+#[cfg(test)]
+mod tests;
 pub mod trace;
 pub mod trace_export;
 

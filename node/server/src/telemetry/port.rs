@@ -8,12 +8,15 @@ use portcullis_consensus::Consensus;
 use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::finding::is_exercise;
 use portcullis_domain::id::{EntryNo, InspectionNo, LaneId, Timestamp};
-use portcullis_domain::inspection::{Ruling, Stage};
+use portcullis_domain::inspection::{Inspection, Ruling, Stage};
+use portcullis_domain::ledger::Ledger;
 use portcullis_domain::policy::Tier;
 use portcullis_domain::selection::Channel;
 use portcullis_reports::facts::MissedCheck;
 use tokio_util::sync::CancellationToken;
 
+use super::labels::{SiteLabels, summed};
+use super::lane_counters::{LaneCounters, LaneVisit};
 use super::metric::{HistogramData, MetricFamily, MetricKind};
 use super::trace::{InspectionTracer, result_inspection};
 use crate::projection::{self, Projection};
@@ -38,6 +41,7 @@ struct OpenVisit {
     channel: Option<Channel>,
     /// The checks not made so far. They are counted at the conclusion or, without one, at the departure.
     missed_checks: Vec<MissedCheck>,
+    lanes: LaneVisit,
 }
 
 impl OpenVisit {
@@ -71,12 +75,29 @@ struct Counters {
     /// Open inspections of simulated containers, which are excluded from statistics. They need their own set, because a
     /// real container is also absent from `open_visits` if its examination is recorded after departure.
     exercises: HashSet<InspectionNo>,
+    lanes: LaneCounters,
     wait_time: HistogramData,
     screening_time: HistogramData,
     turnaround_time: HistogramData,
 }
 
-/// Feeds the log to the metrics. Checks are not logged, so it derives them from the ledger after each result.
+/// The inspection that a result concerns. Its checks and its deadline are not logged with the result.
+pub(super) struct ResultCase {
+    inspection: Arc<Inspection>,
+    service_standard_ms: u64,
+}
+
+impl ResultCase {
+    pub(super) fn of(leaf: &Leaf, ledger: &Ledger) -> Option<Self> {
+        let inspection = ledger.inspection(result_inspection(&leaf.event)?)?;
+        Some(Self {
+            inspection: Arc::clone(inspection),
+            service_standard_ms: ledger.service_standard_ms(&inspection.terminal),
+        })
+    }
+}
+
+/// Feeds the log to the metrics.
 struct PortProjection {
     metrics: PortMetrics,
     consensus: Consensus,
@@ -84,20 +105,13 @@ struct PortProjection {
 
 impl Projection for PortProjection {
     async fn apply(&mut self, entry: EntryNo, leaf: &Leaf) {
-        let counters = || self.metrics.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let is_unconcluded =
-            |no: &InspectionNo| counters().open_visits.get(no).is_some_and(|visit| visit.tier.is_none());
-        if let Some(no) = result_inspection(&leaf.event).filter(is_unconcluded) {
+        let mut case = None;
+        if result_inspection(&leaf.event).is_some() {
             // The published ledger can be behind the entry.
             let _ = self.consensus.watch_log_size().wait_for(|size| *size > entry.0).await;
-            let case = self.consensus.with_ledger(|ledger| ledger.inspection(no).cloned());
-            if let Some(case) = case {
-                counters().update_visit(no, |visit| {
-                    visit.missed_checks = MissedCheck::all_of(&case, visit.pass_lane)
-                });
-            }
+            case = self.consensus.with_ledger(|ledger| ResultCase::of(leaf, ledger));
         }
-        counters().record_leaf(leaf);
+        self.metrics.record(leaf, case);
     }
 }
 
@@ -119,6 +133,7 @@ impl PortMetrics {
             missed_checks: BTreeMap::new(),
             open_visits: HashMap::new(),
             exercises: HashSet::new(),
+            lanes: LaneCounters::default(),
             wait_time: HistogramData::with_bounds(BUCKET_BOUNDS_SECS),
             screening_time: HistogramData::with_bounds(BUCKET_BOUNDS_SECS),
             turnaround_time: HistogramData::with_bounds(BUCKET_BOUNDS_SECS),
@@ -142,6 +157,7 @@ impl PortMetrics {
                         .map(|conclusion| conclusion.verdict.tier.as_str()),
                     channel: inspection.targeting.channel(),
                     missed_checks: Vec::new(),
+                    lanes: LaneVisit::default(),
                 };
                 (inspection.no, visit)
             });
@@ -162,8 +178,28 @@ impl PortMetrics {
         projection::run_projection(port, &consensus, from, &stop).await;
     }
 
+    /// Counts an entry.
+    pub(super) fn record(&self, leaf: &Leaf, case: Option<ResultCase>) {
+        let mut counters = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(ResultCase {
+            inspection: case,
+            service_standard_ms,
+        }) = &case
+            && let Some(visit) = counters
+                .open_visits
+                .get_mut(&case.no)
+                .filter(|visit| visit.tier.is_none())
+        {
+            visit.missed_checks = MissedCheck::all_of(case, visit.pass_lane);
+            let standard = case.waiting_since().plus_millis(*service_standard_ms);
+            visit.lanes.deadline = Some(case.due_at.unwrap_or(standard));
+        }
+        counters.record_lane_work(leaf);
+        counters.record_leaf(leaf);
+    }
+
     /// Returns the current metrics.
-    pub fn metrics(&self) -> Vec<MetricFamily> {
+    pub(crate) fn metrics(&self, ledger: &Ledger, site: &SiteLabels<'_>) -> Vec<MetricFamily> {
         let counters = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let points_by = |label: &'static str, counts: &BTreeMap<&'static str, u64>| {
             let points = counts
@@ -175,23 +211,16 @@ impl PortMetrics {
             let labels = vec![("concluded", (*concluded).to_owned()), ("ruling", (*ruling).to_owned())];
             (labels, *count as f64)
         });
-        let missed_checks = counters.missed_checks.iter().map(|(check, count)| {
-            let labels = vec![
-                ("check", check.name.clone()),
-                ("lane", check.lane.map(|lane| lane.0.to_string()).unwrap_or_default()),
-                (
-                    "source",
-                    check.source.as_ref().map(ToString::to_string).unwrap_or_default(),
-                ),
-            ];
-            (labels, *count as f64)
-        });
+        let missed_checks = counters
+            .missed_checks
+            .iter()
+            .map(|(check, count)| (site.check(&check.name, check.lane, check.source.as_ref()), *count));
         let duration_metric = |name, help, histogram: &HistogramData| {
             MetricFamily::new(name, MetricKind::Histogram, help)
                 .with_unit("seconds")
                 .with_histogram(Vec::new(), histogram.clone())
         };
-        vec![
+        let mut metrics = vec![
             MetricFamily::counter("portcullis_events", "Decision log entries, by kind.")
                 .with_points(points_by("kind", &counters.events)),
             MetricFamily::counter("portcullis_conclusions", "Engine conclusions, by tier.")
@@ -204,9 +233,9 @@ impl PortMetrics {
             .with_points(rulings),
             MetricFamily::counter(
                 "portcullis_checks_not_made",
-                "Checks that could not be made, by check, lane and source device. Each counts once per visit.",
+                "Checks that could not be made, by check, terminal, lane and source device. Each counts once per visit.",
             )
-            .with_points(missed_checks),
+            .with_points(summed(missed_checks)),
             MetricFamily::counter("portcullis_findings", "Findings about readings and documents, by code.")
                 .with_points(points_by("code", &counters.findings)),
             MetricFamily::counter(
@@ -234,11 +263,60 @@ impl PortMetrics {
                 "Time from announcement to departure, on the port's clock.",
                 &counters.turnaround_time,
             ),
-        ]
+        ];
+        metrics.extend(counters.lanes.metrics(ledger, site));
+        metrics
     }
 }
 
 impl Counters {
+    /// Counts an entry by lane. Must run before [`Self::record_leaf`], which ends a container's wait.
+    fn record_lane_work(&mut self, leaf: &Leaf) {
+        let (visits, lanes) = (&mut self.open_visits, &mut self.lanes);
+        match &leaf.event {
+            Event::Assigned { inspection, lane, .. }
+            | Event::LaneAdvised {
+                inspection,
+                lane: Some(lane),
+                ..
+            } => {
+                if let Some(visit) = visits.get_mut(inspection)
+                    && let Some(queued_at) = visit.queued_at
+                {
+                    lanes.record_wait(&mut visit.lanes, *lane, leaf.at.millis_since(queued_at) as f64 / 1000.0);
+                }
+            }
+            Event::EvidenceRecorded {
+                inspection, evidence, ..
+            } if !evidence.is_empty() => {
+                if let Some(visit) = visits.get_mut(inspection)
+                    && let Some(lane) = visit.pass_lane
+                {
+                    lanes.record_scan(&mut visit.lanes, lane, leaf.at);
+                }
+            }
+            Event::ScanRecorded {
+                inspection,
+                scan,
+                analysis,
+                ..
+            } if !analysis.evidence.is_empty() => {
+                if let Some((visit, lane)) = visits.get_mut(inspection).zip(scan.origin.lane()) {
+                    lanes.record_scan(&mut visit.lanes, lane, scan.captured_at.min(leaf.at));
+                }
+            }
+            Event::SecondLookGranted { inspection, .. } | Event::RescanOrdered { inspection, .. } => {
+                self.update_visit(*inspection, |visit| visit.lanes.expect_rescan());
+            }
+            Event::Concluded { inspection, .. } | Event::Observed { inspection, .. } => {
+                if let Some(visit) = visits.get_mut(inspection) {
+                    lanes.record_conclusion(&mut visit.lanes);
+                }
+            }
+            _ => {}
+        }
+    }
+
     fn record_leaf(&mut self, leaf: &Leaf) {
         let seconds_since = |from: Timestamp| leaf.at.millis_since(from) as f64 / 1000.0;
         *self.events.entry(leaf.event.kind()).or_default() += 1;
@@ -262,6 +340,7 @@ impl Counters {
                     tier: None,
                     channel: None,
                     missed_checks: Vec::new(),
+                    lanes: LaneVisit::default(),
                 };
                 self.open_visits.insert(*inspection, visit);
             }

@@ -3,6 +3,7 @@
 //! The trace id is derived from the inspection number, so every node computes the same id, even after a restart, and no
 //! trace context has to be propagated along the decision path.
 
+mod detectors;
 mod results;
 mod scans;
 
@@ -131,7 +132,7 @@ impl InspectionTracer {
     ) -> Vec<Span> {
         let mut spans = Vec::new();
         let (mut announced, mut previous_at, mut tier) = (None, None, None);
-        let mut in_pass = false;
+        let (mut in_pass, mut pass_lane) = (false, None);
         for (entry, leaf) in entries {
             let name = match &leaf.event {
                 Event::Announced { announcement, .. } => {
@@ -143,6 +144,13 @@ impl InspectionTracer {
                 Event::Assigned { .. } => "wait for a lane",
                 Event::PassStarted { .. } => "call up",
                 Event::EvidenceRecorded { .. } | Event::Aborted { .. } => "scan",
+                // Nothing in the log marks the start of a pass after the conclusion, so it begins with its first capture.
+                Event::EvidenceAfterConclusion { evidence, .. } => {
+                    let captures = evidence.iter().map(|item| item.captured_at).chain([leaf.at]);
+                    let from = captures.min().max(previous_at).unwrap_or(leaf.at);
+                    spans.push(self.span_until(no, "scan", from, (*entry, leaf), nodes));
+                    continue;
+                }
                 Event::ScanRecorded { result, .. } => {
                     tier = Some(result.verdict.tier);
                     // A scanner's record that arrives while the container is passing through a lane does not shorten
@@ -160,6 +168,12 @@ impl InspectionTracer {
                 continue;
             };
             let mut span = self.span_until(no, name, from, (*entry, leaf), nodes);
+            if let Event::Assigned { lane, .. } | Event::PassStarted { lane, .. } = &leaf.event {
+                pass_lane = Some(*lane);
+            }
+            if let Some(lane) = pass_lane.filter(|_| matches!(name, "wait for a lane" | "call up" | "scan")) {
+                span.about.push(("portcullis.lane", lane.0.to_string()));
+            }
             match &leaf.event {
                 Event::Aborted { cause, .. } => span.failed = Some(format!("{cause:?}")),
                 Event::Concluded { equipment, verdict, .. }

@@ -69,6 +69,12 @@ impl InspectionTracer {
         is_screened(case) && self.is_sampled(case.no, is_clear && !is_unexpected)
     }
 
+    /// Returns whether an order to the barrier gets a span, which needs the root as its parent. A shut barrier alone
+    /// does not promise one: the container may be released after a rescan, and not be sampled.
+    pub(crate) fn traces_barrier(&self, no: InspectionNo, open: bool, case: Option<&Inspection>) -> bool {
+        (open && self.is_sampled(no, true)) || case.is_some_and(|case| self.has_trace(case))
+    }
+
     /// Returns the spans added by the last of `entries`, ending with the `instruct` span, which records what the
     /// container must do next. The first traced result also yields all earlier spans.
     pub(in crate::telemetry) fn new_spans(
@@ -101,6 +107,8 @@ impl InspectionTracer {
         let spans_for = |entries: &[(EntryNo, Leaf)]| {
             let mut spans = self.screening_spans(case.no, entries, nodes);
             spans.extend(self.scan_spans(case.no, entries, origins, nodes));
+            let detectors = self.detector_spans(case.no, entries, &spans);
+            spans.extend(detectors);
             spans
         };
         let exported = BTreeSet::from_iter(spans_for(&entries[..previous_end]).into_iter().map(|span| span.id));
