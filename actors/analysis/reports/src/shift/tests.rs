@@ -71,7 +71,13 @@ impl Port {
     /// Makes a pass of one minute.
     fn pass(&mut self, inspection: InspectionNo, at: Timestamp, has_readings: bool) {
         self.0.now = at;
-        self.0.start_pass(inspection, LANE).unwrap();
+        let started = match self.0.inspection(inspection).is_waiting() {
+            true => self.0.start_pass(inspection, LANE),
+            false => self
+                .0
+                .send_as_actor(ActorKey::Lane(LANE), ActorBody::StartPass { inspection }),
+        };
+        started.unwrap();
         self.0.now = at.plus_millis(MINUTE_MS);
         let mut evidence = self.0.sensor_evidence(LANE, Weights::default());
         evidence.retain(|_| has_readings);
