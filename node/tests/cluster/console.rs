@@ -192,6 +192,19 @@ async fn an_open_case_stays_current_requests_are_rejected_and_supervisors_drill_
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: browser"]
+async fn at_a_peak_with_faults_the_alarm_comes_first_and_the_remedy_saves_what_it_promised() {
+    let Some(tools) = BrowserTools::find().await else {
+        return;
+    };
+    take_cluster_slot();
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/support/console_peak.py");
+    let mut command = Command::new(tools.python);
+    command.args(["-B", script, &tools.browser, env!("CARGO_BIN_EXE_portcullis")]);
+    assert!(command.status().await.unwrap().success());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: reading-mode"]
 async fn keyboard_review_of_real_scans_passes_marks_to_the_examiner() {
     let Some(tools) = BrowserTools::find().await else {

@@ -5,27 +5,23 @@
 Every scan comes from the simulator. The seed fixes the containers; times, hashes and the random sample differ between runs.
 """
 
-import os
-import re
 import shutil
 import signal
 import subprocess
 import sys
-import tempfile
-from collections.abc import Iterator
-from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
 from browser import Officer
+from console_demo import Demo, running_demo
 from console_desk import submit, wait_for
+from console_peak import MINUTE_MS, plan_closure
 from playwright.sync_api import Browser, Page, expect
 from reading_port import (
-    DEADLINE_S,
     POLICY,
     SHEET,
     chromium,
-    eventually,
+    container_number,
     keys,
     send,
     set_duty,
@@ -40,50 +36,15 @@ WIDTH, SCALE = 1040, 1.5
 WIDE = 1190
 # The top bar lists all its sections.
 DESKTOP = 1280
-# `Timeouts::Short` of timeouts.rs, so that a busy machine causes no election.
-TIMEOUTS = {"HEARTBEAT_MS": "100", "ELECTION_MIN_MS": "400", "ELECTION_MAX_MS": "600"}
 
 
-@dataclass
-class Demo:
-    program: str
-    folder: Path
-    base: str
-
-    def run(self, *words: str) -> None:
-        command = [self.program, *words, "--endpoint", self.base]
-        done = subprocess.run(command, cwd=self.folder, capture_output=True, text=True, timeout=DEADLINE_S, check=False)
-        assert done.returncode == 0, done
-
-    def person(self, browser: Browser, name: str) -> Officer:
-        page = browser.new_page(viewport={"width": WIDTH, "height": 800}, device_scale_factor=SCALE, locale="en-GB")
-        officer = Officer(page, self.base, WIDTH)
-        officer.visit("/me")
-        page.get_by_label("Your name").fill(name)
-        officer.press("Continue")
-        return officer
-
-
-@contextmanager
-def running_demo(program: str, options: str) -> Iterator[Demo]:
-    with tempfile.TemporaryDirectory() as temporary:
-        folder, log = Path(temporary, "demo"), Path(temporary, "log")
-        command = [program, "demo", "--seed", "7", "--port", "0", "--dir", str(folder), *options.split()]
-        settings = os.environ | {f"PORTCULLIS_RAFT__{key}": value for key, value in TIMEOUTS.items()}
-        with log.open("w") as output:
-            process = subprocess.Popen(command, stdout=output, stderr=output, env=settings, start_new_session=True)
-        try:
-            eventually("the demo starts", lambda: "in a browser" in log.read_text() or process.poll() is not None)
-            address = re.search(r"open (\S+) in a browser", log.read_text())
-            assert address, log.read_text()
-            yield Demo(program, folder, address[1])
-        finally:
-            process.send_signal(signal.SIGINT)
-            try:
-                process.wait(30)
-            except subprocess.TimeoutExpired:
-                os.killpg(process.pid, signal.SIGKILL)
-                process.wait()
+def person(demo: Demo, browser: Browser, name: str) -> Officer:
+    page = browser.new_page(viewport={"width": WIDTH, "height": 800}, device_scale_factor=SCALE, locale="en-GB")
+    officer = Officer(page, demo.base, WIDTH)
+    officer.visit("/me")
+    page.get_by_label("Your name").fill(name)
+    officer.press("Continue")
+    return officer
 
 
 @dataclass
@@ -231,6 +192,41 @@ def operations(album: Album, demo: Demo, operator: Officer) -> None:
     album.crop("drill", operator.page, "h1", "tr:has-text('Reads saw')", margin=6)
 
 
+def announce_vessel(demo: Demo, name: str, serials: range, arrives_at: int) -> None:
+    """Announces a vessel whose containers are discharged at 120 an hour. Every second one is due within an hour."""
+    for index, serial in enumerate(serials):
+        ready_at = arrives_at + index * MINUTE_MS // 2
+        call = {"vesselName": name, "voyage": "42W", "arrivesAtMs": arrives_at}
+        goods = [{"sequence": 1, "commodityCode": "090111", "description": "Green coffee"}]
+        announcement = {
+            "equipmentId": container_number(serial),
+            "terminal": "T1",
+            "readyAtMs": ready_at,
+            "dueAtMs": ready_at + 60 * MINUTE_MS if index % 2 == 0 else None,
+            "manifest": {"goods": goods, "routing": {"direction": "DIRECTION_IMPORT", "inbound": call}},
+        }
+        demo.write("InspectionService/Announce", announcement=announcement)
+
+
+def plan_peak(demo: Demo, operator: Officer) -> None:
+    """Two vessels are due on a day with maintenance on lane 2, and without a crew for lane 3."""
+    hour = 60 * MINUTE_MS
+    start = demo.now_ms() // hour * hour
+    demo.run("lane", "close", "3", "--reason", "No crew")
+    plan_closure(operator, 2, start + 3 * hour, start + 9 * hour, "Detector service")
+    announce_vessel(demo, "CORAL TERN", range(700), start + 2 * hour)
+    announce_vessel(demo, "JADE GANNET", range(700, 900), start + 14 * hour)
+
+
+def planning(album: Album, demo: Demo, operator: Officer) -> None:
+    plan_peak(demo, operator)
+    resize(operator, WIDE, 800)
+    operator.visit("/lanes/2/calendar")
+    album.crop("calendar", operator.page, "h1", ".desk")
+    wait_for(operator, "/lanes", "#outlook:has(.best)", "JADE GANNET")
+    album.crop("outlook", operator.page, ".outlook", margin=4)
+
+
 def main() -> None:
     browser_program, program, folder = sys.argv[1:]
     # Ends the demo as Ctrl-C does.
@@ -238,15 +234,18 @@ def main() -> None:
     album = Album(Path(folder))
     album.folder.mkdir(parents=True, exist_ok=True)
     with running_demo(program, "--nodes 1 --lanes 4 --scan-budget 30") as demo, chromium(browser_program) as browser:
-        officer = demo.person(browser, "officer-1")
+        officer = person(demo, browser, "officer-1")
         for reason in ("Radiation", "heavier than declared"):
             wait_for(officer, "/queue", "#cases", reason)
         casework(album, demo, officer)
-        supervision(album, officer, demo.person(browser, "officer-2"))
+        supervision(album, officer, person(demo, browser, "officer-2"))
     with running_demo(program, "--nodes 1 --lanes 1 --containers 1") as demo, chromium(browser_program) as browser:
-        reading(album, demo, demo.person(browser, "analyst-1"))
+        reading(album, demo, person(demo, browser, "analyst-1"))
     with running_demo(program, "--lanes 3 --sensors basic") as demo, chromium(browser_program) as browser:
-        operations(album, demo, demo.person(browser, "operator"))
+        operations(album, demo, person(demo, browser, "operator"))
+    options = "--nodes 1 --lanes 3 --sensors basic --containers 1"
+    with running_demo(program, options) as demo, chromium(browser_program) as browser:
+        planning(album, demo, person(demo, browser, "operator"))
 
 
 if __name__ == "__main__":
