@@ -133,6 +133,7 @@ async fn the_previous_release_upgrades_and_rolls_back_with_scans_flowing() {
         PREVIOUS_VERSION,
         "starting new binaries activates nothing"
     );
+    secrets_are_replaced_except_the_draw_key(&cluster).await;
 
     node_downgraded_while_offline_exits_at_the_version_activation(&mut cluster, &old_release).await;
     new_node_with_an_old_binary_cannot_join(&cluster, &old_release).await;
@@ -141,6 +142,24 @@ async fn the_previous_release_upgrades_and_rolls_back_with_scans_flowing() {
         assert_scanned_once(&cluster, 3, container).await;
     }
     cluster.converged_log_head().await;
+}
+
+async fn secrets_are_replaced_except_the_draw_key(cluster: &Cluster) {
+    let line = format!(
+        "cluster replace-secrets --reason theft --force -o json --endpoint {}",
+        cluster.endpoint(1)
+    );
+    let output = portcullis(&Vec::from_iter(line.split(' ')), COMMAND_TIMEOUT).await;
+    assert_eq!(output.code, Some(11), "{output:?}");
+    let result = output.json();
+    assert_eq!(result["replaced"], serde_json::json!(["the log's signing key"]));
+    assert!(
+        result["tasks"][0]["what"]
+            .as_str()
+            .unwrap()
+            .starts_with("finish the upgrade"),
+        "{result}"
+    );
 }
 
 async fn downgraded_node_blocks_the_upgrade_even_while_down(cluster: &mut Cluster, old_release: &ReleasedBinary) {

@@ -3,6 +3,7 @@
 //!
 //! Sessions, login links and invitations need no replacement, because nodes store only their hashes.
 
+use portcullis_domain::outcome::RefusalReason;
 use portcullis_proto::v1;
 use portcullis_wire::webhook::{Secret, encode_secret};
 use serde::Serialize;
@@ -75,13 +76,26 @@ pub(crate) async fn replace(cluster: &Cluster, output: &mut Output, args: Replac
     let webhooks = cluster.call(&v1::ListWebhooksRequest { consistency }).await?.webhooks;
 
     let (mut replaced, mut tasks) = (Vec::new(), Vec::new());
-    let context = new_context()?;
-    let draw = cluster.call(&v1::ReplaceDrawKeyRequest { context }).await?;
-    if draw.applied.is_some_and(|applied| applied.entry.is_some()) {
-        replaced.push("the key of the random draw and of scan ids".to_owned());
-        let what = "acknowledge the alarm draw:changed.";
-        tasks.push(Task::new("draw", "An officer other than you", what));
-    }
+    let (mut exit, context) = (Exit::Ok, new_context()?);
+    let has_shares = match cluster.call(&v1::ReplaceDrawKeyRequest { context }).await {
+        Ok(draw) => {
+            if draw.applied.is_some_and(|applied| applied.entry.is_some()) {
+                replaced.push("the key of the random draw and of scan ids".to_owned());
+                let what = "acknowledge the alarm draw:changed.";
+                tasks.push(Task::new("draw", "An officer other than you", what));
+            }
+            draw.shares > 0
+        }
+        Err(failure) if failure.reason.as_deref() == Some(RefusalReason::VersionNotActive.as_str()) => {
+            exit = Exit::Degraded;
+            let what = "finish the upgrade, and run this command again. Until then, the key of the random draw and of \
+                        scan ids cannot be replaced, and a thief can predict the draw.";
+            tasks.push(Task::new("draw", "You", what));
+            // Only the response counts them, so list the task in any case.
+            true
+        }
+        Err(failure) => return Err(failure),
+    };
 
     let request = v1::RotateLogKeyRequest {
         context: new_context()?,
@@ -93,7 +107,6 @@ pub(crate) async fn replace(cluster: &Cluster, output: &mut Output, args: Replac
     let what = "take this key from you directly, and trust the old one only for what they already have:";
     tasks.push(Task::new("log", "Auditors and witnesses", what).with_value(log_key));
 
-    let mut exit = Exit::Ok;
     for webhook in &webhooks {
         let name = &webhook.name;
         // A second rotation would drop the secret that the receiver still uses.
@@ -118,7 +131,7 @@ pub(crate) async fn replace(cluster: &Cluster, output: &mut Output, args: Replac
         }
     }
 
-    if draw.shares > 0 {
+    if has_shares {
         let what = "run `sharing revoke` and `sharing grant` for each share in `sharing ls`, and have its partner pin the \
                     new key at once.";
         tasks.push(Task::new("share", "An analyst or senior officer", what));
