@@ -17,6 +17,7 @@ use portcullis_identity::recovery_key::WRAPPING_KEY_FILE;
 use portcullis_identity::{Identity, IdentityFiles};
 use portcullis_proto::v1;
 use portcullis_server::access::methods::invited_node;
+use portcullis_server::process::INVALID_SETTINGS_MARKER;
 use portcullis_wire::status::WriteFailure;
 use serde::{Deserialize, Serialize};
 use tokio::net::TcpStream;
@@ -226,7 +227,9 @@ pub(super) async fn exchange(
         // A mistake in the settings must not hold up revocations and renewals.
         // A former member stores only the lists, so that the others learn of what it has issued to itself.
         let valid_files = ensure_member(installation).and_then(|()| {
-            collect_valid(installation, &state.baseline).context("this machine's settings are invalid; correct them")
+            let collected = collect_valid(installation, &state.baseline);
+            report_validity(installation, collected.is_ok());
+            collected.context("this machine's settings are invalid; correct them")
         });
         if let Ok((own, references)) = &valid_files {
             next.references.extend(references.iter().cloned());
@@ -256,6 +259,15 @@ pub(super) async fn exchange(
         return Ok(remote);
     }
     bail!("the cluster has not accepted the change; the next attempt is in a minute")
+}
+
+/// Makes this machine's node raise or clear its alarm. A failure must not hold up revocations and renewals.
+pub(super) fn report_validity(installation: &Installation, are_settings_valid: bool) {
+    if are_settings_valid {
+        let _ = std::fs::remove_file(installation.config_path(INVALID_SETTINGS_MARKER));
+    } else if let Err(error) = installation.write_config(INVALID_SETTINGS_MARKER, "") {
+        print_stderr(format!("The invalid settings raise no alarm: {error:#}"));
+    }
 }
 
 /// Collects this machine's shared files, and validates them if they have changed since the `last` exchange.

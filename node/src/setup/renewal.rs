@@ -165,6 +165,7 @@ async fn renew_plain(
     // A mistake in the settings must not hold up the renewal.
     let received = shared_files::collect(installation)
         .and_then(|(own, _)| exchange::receive(installation, &own, &stored, State::default()));
+    exchange::report_validity(installation, received.is_ok());
 
     let is_current = |name| certificates::is_current(installation, NODE_IDENTITY, name, &[], SystemTime::now());
     if has_current_ca && is_current(NODE_IDENTITY.file) && !installation.config_path(NEXT_KEY).exists() {

@@ -156,6 +156,15 @@ fn start_credentials(startup: &Startup, tasks: &Tasks) {
             super::certificate_alarm::watch(identity, node, consensus, stop)
         );
     }
+    if let Some(certificate) = config.tls.as_ref().map(|tls| &tls.certificate) {
+        supervise!(
+            tasks,
+            "settings-alarm",
+            stop,
+            [certificate, consensus],
+            super::settings_alarm::watch(certificate, node, consensus, stop)
+        );
+    }
 }
 
 /// Reconciles drill faults, alarms, stored readings, the Raft group and this node's zone with the ledger.

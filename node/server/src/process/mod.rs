@@ -9,6 +9,7 @@ mod identity;
 mod register;
 mod request_timeout;
 mod serving;
+mod settings_alarm;
 mod space;
 mod startup;
 mod state_log;
@@ -25,6 +26,7 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 pub use self::certificate::{load_identity, warnings as certificate_warnings};
+pub use self::settings_alarm::INVALID_SETTINGS_MARKER;
 use self::startup::{ServerTask, StartActors, Startup};
 use crate::heartbeat::Heartbeats;
 use crate::link::HostSlot;

@@ -123,6 +123,7 @@ async fn a_valid_setting_reaches_the_other_member_and_an_invalid_one_holds_up_no
     first.run("access grant system/tos-1 operator --reason test").await;
     let list = format!("--identity system-tos-1.pem lane ls --endpoint {}", second.endpoint());
     first.wait_for(&list, |_| true).await;
+    let valid = first.read(GATEWAY_CONFIG);
     first.append(GATEWAY_CONFIG, "unknown_key = 1");
     let renewal = first.command("setup --dir site --renew").output().await.unwrap();
     let warning = String::from_utf8_lossy(&renewal.stderr);
@@ -133,6 +134,13 @@ async fn a_valid_setting_reaches_the_other_member_and_an_invalid_one_holds_up_no
     first.wait_until_rejected(second, "system-tos-1.pem").await;
     assert_eq!(second.read(GATEWAY_CONFIG), received);
     assert!(first.read(GATEWAY_CONFIG).contains("unknown_key"));
+
+    let has_alarm = |listed: &Value| listed.to_string().contains("settings:1");
+    second.wait_for("alarm ls", has_alarm).await;
+    second.run("alarm ack settings:1 --reason correcting").await;
+    std::fs::write(first.path(GATEWAY_CONFIG), valid).unwrap();
+    first.exchange().await;
+    second.wait_for("alarm ls", |listed| !has_alarm(listed)).await;
     Box::pin(pair.stop()).await;
 }
 

@@ -128,6 +128,8 @@ pub enum AlarmKey {
     Outlook(TerminalId),
     /// An open lane cannot take work while containers wait.
     Unable(LaneId),
+    /// The settings on this node's machine are invalid, so it receives none from the other members.
+    Settings(NodeId),
 }
 
 /// The kinds of image review alarm.
@@ -246,7 +248,7 @@ canonical!(enum AlarmKey {
     19 => Partner(name),
     13 => Rollout(kind), 14 => Observing(lane), 15 => Algorithm(node),
     16 => Radiation(equipment),
-    20 => Witness(name), 32 => Revocation(node), 76 => Certificate(node), 77 => Split(node),
+    20 => Witness(name), 32 => Revocation(node), 76 => Certificate(node), 77 => Split(node), 78 => Settings(node),
     18 => Webhook(name), 75 => Mail, 90 => Outlook(terminal), 91 => Unable(lane),
     65 => Backup(kind),
     39 => Recovery(kind),
@@ -320,7 +322,7 @@ impl AlarmKey {
             Self::Mail | Self::Certificate(_) | Self::Split(_) => Version::V7,
             Self::Witness(_) => Version::V3,
             Self::Backup(BackupAlarm::Key(_) | BackupAlarm::Device(_)) => Version::V8,
-            Self::Outlook(_) | Self::Unable(_) => Version::V8,
+            Self::Outlook(_) | Self::Unable(_) | Self::Settings(_) => Version::V8,
             Self::Backup(_) => Version::V6,
             Self::Fairness => Version::V3,
             Self::Late(_) | Self::Manifest(_) | Self::Storage(_) => Version::V4,
@@ -362,7 +364,9 @@ impl fmt::Display for AlarmKey {
             Self::Lost(count) | Self::LostPersonal(count) => write!(f, "{count}"),
             Self::Security(threat) => f.write_str(threat.as_str()),
             Self::Account(user) => write!(f, "{user}"),
-            Self::Revocation(node) | Self::Certificate(node) | Self::Split(node) => write!(f, "{}", node.0),
+            Self::Revocation(node) | Self::Certificate(node) | Self::Split(node) | Self::Settings(node) => {
+                write!(f, "{}", node.0)
+            }
             Self::Draw => f.write_str("changed"),
             Self::Fairness => f.write_str("disparity"),
             Self::Witness(name) => write!(f, "{name}"),
@@ -383,7 +387,7 @@ impl FromStr for AlarmKey {
         let invalid = || {
             let reason = "expected exit:<container>, alone:<container>, drift:<chart>, node:<id>, clock:<id>, disk:<id>, archive:<id>, \
                        lane:<id>, lost:<count>, security:<kind>, list:<name>, algorithm:<id>, observe:<lane>, rollout:canary, \
-                       backup:<kind>, mail:failed, certificate:<id>, split:<id>, outlook:<terminal>, unable:<lane>, \
+                       backup:<kind>, mail:failed, certificate:<id>, settings:<id>, split:<id>, outlook:<terminal>, unable:<lane>, \
                        rollout:checkpoints, witness:<name>, partner:<name>, webhook:<name>, revocation:<id>, radiation:<container>, \
                        late:<container>, manifest:<container>, storage:<container>, transit:<container>, collector:<container>, \
                        scan:<container>, scanner:<name>, record:<scanner>, refused:<terminal>, undelivered:<terminal>, \
@@ -440,6 +444,7 @@ impl FromStr for AlarmKey {
             Some(("algorithm", node)) => node.parse().map(Self::Algorithm),
             Some(("revocation", node)) => node.parse().map(Self::Revocation),
             Some(("certificate", node)) => node.parse().map(Self::Certificate),
+            Some(("settings", node)) => node.parse().map(Self::Settings),
             Some(("split", node)) => node.parse().map(Self::Split),
             Some(("outlook", terminal)) => terminal.parse().map(Self::Outlook),
             Some(("unable", lane)) => lane.parse().map(Self::Unable),
@@ -650,6 +655,7 @@ impl Alarms {
                     | AlarmKey::Algorithm(_)
                     | AlarmKey::Revocation(_)
                     | AlarmKey::Certificate(_)
+                    | AlarmKey::Settings(_)
                     | AlarmKey::Split(_)
                     | AlarmKey::Store { .. }
             )
@@ -763,6 +769,7 @@ mod tests {
             "collector:MSKU1234565",
             "revocation:2",
             "certificate:2",
+            "settings:2",
             "split:2",
             "backup:device:2",
             "store:2:personal",

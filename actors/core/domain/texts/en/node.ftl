@@ -58,6 +58,7 @@ model-server-failure = { $subject } { $cause }
 personal-store-refused-message = a message about { $containers } ({ $total } in all) was refused because a personal data store is damaged or full; unless a retry has succeeded, it is not screened
 personal-records-lost = { $count } personal records, such as names, photos or keys, are missing from all nodes
 revocation-list-unusable = tls.revoked of { $node }: { $cause }
+settings-invalid = the settings on the machine of { $node } are invalid, so it receives no changes from the other members
 certificate-expires = the certificate of { $holder } expires on { $date }
 authority-expires = the certificate of the CA { $authority } expires on { $date }
 other-cluster-met = { $node } is in contact with { $peer } of another cluster; holds that are placed in one are unknown to the other

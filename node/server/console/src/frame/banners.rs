@@ -220,6 +220,7 @@ pub(crate) fn remedy(alarm: &pb::Alarm) -> String {
         "certificate" => say!("remedy-certificate"),
         "split" => say!("remedy-split"),
         "revocation" => say!("remedy-revocation"),
+        "settings" => say!("remedy-settings"),
         "algorithm" => say!("remedy-algorithm"),
         "rollout" | "observe" => say!("remedy-second-person"),
         "draw" => say!("remedy-draw"),

@@ -59,6 +59,7 @@ detail-model-server-failure = { $subject } { $cause }
 detail-personal-store-refused-message = eine Nachricht zu { $containers } (insgesamt { $total }) wurde abgelehnt, weil ein Speicher für personenbezogene Daten beschädigt oder voll ist; sofern keine Wiederholung gelungen ist, ist sie nicht geprüft
 detail-personal-records-lost = { $count } personenbezogene Datensätze, etwa Namen, Fotos oder Schlüssel, liegen auf keinem Knoten mehr
 detail-revocation-list-unusable = tls.revoked von { $node }: { $cause }
+detail-settings-invalid = Die Einstellungen auf dem Rechner von { $node } sind ungültig, daher erhält er keine Änderungen der anderen Mitglieder
 detail-selection-stalled = Container, die seit über { $limit_s } s auf ihre Auswahl warten: { $count }; prüfen Sie `watchlist ls` sowie Protokoll und Datenträger des Leaders
 detail-watch-list-unreadable = die Beobachtungsliste { $list } ist nicht lesbar; Container werden daher ohne Abgleich zur Prüfung angehalten; importieren Sie die Liste erneut
 detail-watch-list-not-indexed = die Beobachtungsliste { $list } ist nicht indiziert; Container werden daher ohne Abgleich zur Prüfung angehalten: { $cause }; entfernen Sie eine Liste, oder erhöhen Sie die Speichergrenze

@@ -305,6 +305,7 @@ alarm-witness = Der Zeuge { $about } zeichnet das Protokoll nicht gegen.
 remedy-certificate = Die Administration bitten, das Zertifikat vor diesem Tag zu erneuern.
 remedy-split = Sofort die Administration anrufen: Einer der beiden Cluster muss angehalten werden.
 remedy-revocation = Den Betrieb bitten, die aktuelle Sperrliste der CA auf diesem Knoten zu installieren.
+remedy-settings = Den Betrieb bitten, die Einstellungen auf diesem Rechner zu korrigieren.
 remedy-algorithm = Prüfen Sie den Modellserver. Container, die seinen Algorithmus benötigen, werden bis dahin angehalten.
 remedy-second-person = Lassen Sie eine zweite Person prüfen, ob das beabsichtigt war.
 remedy-fairness = Lassen Sie die Ursache im Fairness-Bericht analysieren.

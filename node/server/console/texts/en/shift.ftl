@@ -267,6 +267,7 @@ remedy-witness = Notify the auditor. Screening continues, but this witness does 
 remedy-certificate = Have an administrator renew the certificate before that date.
 remedy-split = Call the administrator now: one of the two clusters must be stopped.
 remedy-revocation = Have an operator install the CA's current revocation list on this node.
+remedy-settings = Have an operator correct the settings on this machine.
 remedy-algorithm = Check the model server. Containers that require its algorithm are held until it responds.
 remedy-second-person = Have a second person check that this was intended.
 remedy-fairness = Have an analyst find the cause in the fairness report.

@@ -59,6 +59,7 @@ detail-model-server-failure = { $subject } { $cause }
 detail-personal-store-refused-message = se rechazó un mensaje sobre { $containers } ({ $total } en total) porque un almacén de datos personales está dañado o lleno; salvo que un reintento haya funcionado, no ha pasado el cribado
 detail-personal-records-lost = { $count } registros personales, como nombres, fotos o claves, ya no están en ningún nodo
 detail-revocation-list-unusable = tls.revoked de { $node }: { $cause }
+detail-settings-invalid = la configuración del equipo de { $node } no es válida, por lo que no recibe los cambios de los demás miembros
 detail-certificate-expires = el certificado de { $holder } vence el { $date }
 detail-authority-expires = el certificado de la CA { $authority } vence el { $date }
 detail-other-cluster-met = { $node } está en contacto con { $peer }, de otro clúster; los bloqueos y las retenciones ordenados en uno no se conocen en el otro

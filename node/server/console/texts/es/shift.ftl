@@ -266,6 +266,7 @@ remedy-witness = Avise al auditor. El cribado continúa, pero este testigo no pr
 remedy-certificate = Pida a un administrador que renueve el certificado antes de esa fecha.
 remedy-split = Llame ahora al administrador: hay que parar uno de los dos clústeres.
 remedy-revocation = Pida a un operador del sistema que instale en este nodo la lista de revocación actual de la CA.
+remedy-settings = Pida a un operador del sistema que corrija la configuración de este equipo.
 remedy-algorithm = Revise el servidor de modelos. Los contenedores que requieren su algoritmo quedan retenidos hasta que responda.
 remedy-second-person = Pida a una segunda persona que compruebe que fue intencionado.
 remedy-fairness = Pida a un analista de riesgos que busque la causa en el informe de equidad.

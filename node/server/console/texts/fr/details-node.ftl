@@ -60,6 +60,7 @@ detail-model-server-failure = { $subject } { $cause }
 detail-personal-store-refused-message = un message concernant { $containers } ({ $total } en tout) a été refusé, car un stockage de données personnelles est endommagé ou plein ; à moins qu’un nouvel envoi n’ait réussi, il n’est pas contrôlé
 detail-personal-records-lost = { $count } enregistrements de données personnelles, tels que noms, photos ou clés, ne sont plus sur aucun nœud
 detail-revocation-list-unusable = tls.revoked de { $node } : { $cause }
+detail-settings-invalid = les réglages de la machine de { $node } ne sont pas valides ; elle ne reçoit donc pas les modifications des autres membres
 detail-certificate-expires = le certificat de { $holder } expire le { $date }
 detail-authority-expires = le certificat de l’autorité de certification { $authority } expire le { $date }
 detail-other-cluster-met = { $node } est en contact avec { $peer }, d’un autre cluster ; les blocages posés dans l’un sont inconnus de l’autre

@@ -304,6 +304,7 @@ remedy-witness = Prévenez l’auditeur. Les contrôles continuent, mais ce tém
 remedy-certificate = Faites renouveler le certificat par un administrateur avant cette date.
 remedy-split = Appelez immédiatement l’administrateur : l’un des deux clusters doit être arrêté.
 remedy-revocation = Faites installer sur ce nœud, par un exploitant, la liste de révocation à jour de l’AC.
+remedy-settings = Faites corriger les réglages de cette machine par un exploitant.
 remedy-algorithm = Vérifiez le serveur de modèles. Les conteneurs qui exigent son algorithme sont retenus jusqu’à ce qu’il réponde.
 remedy-second-person = Faites vérifier par une seconde personne que c’était voulu.
 remedy-fairness = Faites rechercher la cause par un analyste dans le rapport d’équité.

@@ -138,6 +138,7 @@ impl Ledger {
                     AlarmKey::Algorithm(node),
                     AlarmKey::Revocation(node),
                     AlarmKey::Certificate(node),
+                    AlarmKey::Settings(node),
                     AlarmKey::Split(node),
                 ] {
                     self.alarms.remove(&key);
