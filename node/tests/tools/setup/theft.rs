@@ -89,6 +89,12 @@ async fn a_replaced_members_files_open_neither_the_cluster_nor_its_next_backup()
     let lost_setup = lost.setup_without_port("--join member.token").await;
     let own_key = lost.read("site/config/node.pem").lines().nth(1).unwrap().to_owned();
     assert!(!token.contains(&key) && !token.contains(&own_key) && !lost.has_text(&key));
+    for file in ["pki/authority.key", "node.pem", "root.pem", "member.key", "gateway.key"] {
+        let content = first.read(&format!("site/config/{file}"));
+        let mut lines = content.lines().skip_while(|line| !line.contains("PRIVATE KEY"));
+        let secret = lines.nth(1).unwrap_or(content.trim());
+        assert!(!token.contains(secret), "the token has the secret of {file}");
+    }
     wait_until_refused(&lost, &first, "token.pem").await;
 
     lost.run(&format!("pki issue --dir {CA_DIR} system tos")).await;
