@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::{Actor, Event, Leaf};
 use portcullis_domain::inspection::Ruling;
+use portcullis_domain::sealed_reason;
 use portcullis_proto::v1 as pb;
 use portcullis_wire::announcement::encode_declaration;
 use prost::Message as _;
@@ -20,6 +21,11 @@ use crate::write::CallOutcome;
 
 /// The text that a node logs in place of an officer's reason if it cannot redact the personal data in that reason.
 const WITHHELD_REASON: &str = "[withheld: the personal data store was unavailable]";
+
+/// Returns whether an erasable reason is logged as sent, or sealed. A commitment cannot be checked without its salt.
+fn is_logged_as(sent: &str, logged: &str) -> bool {
+    sent == logged || (!sent.is_empty() && sealed_reason::record_of(logged).is_some())
+}
 
 pub(super) fn check(evidence: &Evidence, decoded_log: &DecodedLog) -> Violations {
     let mut violations = Violations::new("P1");
@@ -276,7 +282,9 @@ fn matches_request(leaf: &Leaf, request: &Request, response_bytes: &[u8]) -> boo
                 .decode_applied(response_bytes)
                 .is_some_and(|applied| applied.warning() == pb::WriteWarning::TextWithheld);
             let withheld = *ruling != Ruling::Release && reason == WITHHELD_REASON && warned;
-            sent.inspection == inspection.0 && wanted == Some(*ruling) && (sent.reason == *reason || withheld)
+            sent.inspection == inspection.0
+                && wanted == Some(*ruling)
+                && (is_logged_as(&sent.reason, reason) || withheld)
         }
         // If two officers must rule, the first ruling is secret until the second is made.
         (Request::Adjudicate(sent), Event::RulingSealed { inspection, .. }) => {
@@ -350,7 +358,7 @@ fn matches_request(leaf: &Leaf, request: &Request, response_bytes: &[u8]) -> boo
                 && seals.as_ref() == sent.manifest.as_ref().map(|manifest| &manifest.seals)
         }
         (Request::Withdraw(sent), Event::Withdrawn { equipment, reason, .. }) => {
-            same_equipment(equipment, &sent.equipment_id) && sent.reason == *reason
+            same_equipment(equipment, &sent.equipment_id) && is_logged_as(&sent.reason, reason)
         }
         // The announced container already has an open inspection, and its declaration has since been amended.
         (

@@ -15,6 +15,7 @@ mod parties;
 mod peers;
 mod pieces;
 mod purge;
+mod reasons;
 mod refill;
 mod replica;
 mod replica_status;
@@ -54,6 +55,7 @@ pub(crate) use self::fallback::WITHHELD_PLACEHOLDER;
 pub(crate) use self::follow::store_changes_for;
 pub(crate) use self::parties::NamedParty;
 use self::peers::Peers;
+pub(crate) use self::reasons::may_have_sealed_reason;
 use self::refill::MissingCounts;
 use self::replica::Replica;
 use self::rounds::Rounds;
@@ -66,6 +68,9 @@ use crate::tasks::supervise;
 
 /// The reason code for retryable errors.
 const UNAVAILABLE: &str = "PERSONAL_DATA_UNAVAILABLE";
+/// Shown in place of a note or a reason.
+const ERASED_TEXT: &str = "(erased)";
+const UNAVAILABLE_TEXT: &str = "(unavailable)";
 const RETRY_AFTER: Duration = Duration::from_millis(200);
 /// How long a query waits for the replica to catch up with the log.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
@@ -267,14 +272,14 @@ impl PersonalData {
         Ok(
             match self.get_records(vec![id]).await.map(|(mut found, _)| found.pop()) {
                 Ok(Some(Lookup::Found(note))) => text(&note),
-                Ok(Some(Lookup::Erased)) => "(erased)".to_owned(),
+                Ok(Some(Lookup::Erased)) => ERASED_TEXT.to_owned(),
                 Err(status) if self.fault().is_none() => return Err(status),
                 // Officers must still see their holds while the store is faulty.
                 _ => self
                     .0
                     .backlog
                     .note(id)
-                    .map_or_else(|| "(unavailable)".to_owned(), |note| text(&note)),
+                    .map_or_else(|| UNAVAILABLE_TEXT.to_owned(), |note| text(&note)),
             },
         )
     }

@@ -71,7 +71,12 @@ async fn evidence_pack_covers_one_case_lists_omissions_and_requires_a_role() {
     std::fs::write(&key, run_as(&port, ana, "log key").await.stdout).unwrap();
     std::fs::write(&checkpoint, run_as(&port, ana, "log checkpoint").await.stdout).unwrap();
     eventually("the container is selected and can be referred", async || {
-        let referred = run_as(&port, ben, &format!("inspection refer {CONTAINER} --reason tip-off")).await;
+        let referred = run_as(
+            &port,
+            ben,
+            &format!("inspection refer {CONTAINER} --reason anonymous-call"),
+        )
+        .await;
         (referred.code == Some(0)).then_some(()).ok_or(referred.stderr)
     })
     .await;
@@ -111,7 +116,7 @@ async fn evidence_pack_covers_one_case_lists_omissions_and_requires_a_role() {
             file_count(&report, "personal", None),
             file_count(&report, "documents", Some("shared"))
         ),
-        (3, 1)
+        (5, 1)
     );
     assert!(
         pack_contains(&full, "photo-of-the-floor")
@@ -124,7 +129,7 @@ async fn evidence_pack_covers_one_case_lists_omissions_and_requires_a_role() {
         "driver-ran",
         "&lt;b&gt;cocaine",
         "data:image/jpeg",
-        "tip-off",
+        "anonymous-call",
     ] {
         assert!(summary.contains(part), "{part}");
     }
@@ -139,10 +144,10 @@ async fn evidence_pack_covers_one_case_lists_omissions_and_requires_a_role() {
         .ok_json();
     assert_eq!(
         file_count(&verify(&no_personal_data).await, "personal", Some("left_out")),
-        3
+        5
     );
     assert!(
-        !["Okonkwo", "driver-ran", "photo-of"]
+        !["Okonkwo", "driver-ran", "photo-of", "anonymous-call"]
             .iter()
             .any(|text| pack_contains(&no_personal_data, text))
     );
@@ -184,7 +189,7 @@ async fn evidence_pack_covers_one_case_lists_omissions_and_requires_a_role() {
     run_as(&port, ana, &format!("{} --timeout 30s", export(&erased)))
         .await
         .ok_json();
-    assert_eq!(file_count(&verify(&erased).await, "personal", Some("erased")), 3);
+    assert_eq!(file_count(&verify(&erased).await, "personal", Some("erased")), 5);
     assert!(!pack_contains(&erased, "Okonkwo"));
 }
 

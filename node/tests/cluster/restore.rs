@@ -193,7 +193,7 @@ async fn a_restore_lists_the_holds_erasures_and_webhooks_that_it_undoes() {
     assert_eq!(
         Vec::from_iter(changes.iter().map(|change| change["detail"].as_str().unwrap())),
         [
-            "referral of MSKU1234565: tip",
+            "referral of MSKU1234565",
             "hold on CSQU3054383",
             "erasure (records: 1): forced: request-114",
             "webhook customs added"

@@ -1,6 +1,7 @@
 //! Tests that secrets and personal data stay on the nodes, and that stolen secrets can be replaced.
 
 mod office;
+mod reasons;
 mod replacement;
 mod search;
 
@@ -8,15 +9,20 @@ use std::collections::BTreeSet;
 use std::io::Read as _;
 use std::path::Path;
 
+use base64::Engine as _;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+
 use self::office::{ANA, Office};
 use self::search::{Marker, find};
 use crate::accounts::files_under;
 use crate::security::curl;
+use crate::support::free_port;
 
 /// Reads a file, or those in a directory, and decompresses gzip.
 fn read(office: &Office, name: &str) -> Vec<Vec<u8>> {
     let read_file = |file: &Path| {
-        let bytes = std::fs::read(file).unwrap();
+        // A running node may have just replaced the file.
+        let bytes = std::fs::read(file).unwrap_or_default();
         let mut unpacked = Vec::new();
         match flate2::read::GzDecoder::new(&bytes[..]).read_to_end(&mut unpacked) {
             Ok(_) => unpacked,
@@ -58,9 +64,19 @@ async fn back_up_encrypted(office: &mut Office) {
     }
 }
 
+/// Returns the token of a new node, and its decoded content.
+async fn join_token(office: &Office) -> Vec<Vec<u8>> {
+    let (address, join) = (free_port().unwrap(), &office.port.addresses[0]);
+    let invite = format!("pki invite --dir DIR/pki 4 --address {address} --join {join} --to DIR/node-4.token");
+    office.run(ANA, &invite).await;
+    let token = std::fs::read_to_string(office.port.path("node-4.token")).unwrap();
+    let content = URL_SAFE_NO_PAD.decode(token.trim().split_once('.').unwrap().1).unwrap();
+    vec![token.into_bytes(), content]
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: accounts"]
-async fn no_secret_or_personal_field_is_in_a_backup_bundle_log_or_metric() {
+async fn no_secret_or_personal_field_is_in_a_backup_token_bundle_log_or_metric() {
     let mut office = Box::pin(Office::start()).await;
     back_up(&office, "plain").await;
     let planted = [&office.stored[..], &office.staff[..]].concat();
@@ -72,6 +88,8 @@ async fn no_secret_or_personal_field_is_in_a_backup_bundle_log_or_metric() {
     let confidential = [&office.stored[..], &office.transient[..]].concat();
     let all = [&confidential[..], &office.staff[..]].concat();
     assert_eq!(find(&all, &read(&office, "store")), BTreeSet::new(), "backup");
+
+    assert_clean("token", &join_token(&office).await, &all, &office.port.addresses[0]);
 
     office.run(ANA, "debug bundle --to DIR/bundle.tar.gz").await;
     assert_clean("bundle", &read(&office, "bundle.tar.gz"), &all, "person/...");

@@ -18,7 +18,7 @@
 //! | `screening` | Policies, selection, fusion, drift, scheduling, inspections, rulings and retention | [`air`], [`alignment`], [`approval`], [`drift`], [`examination`], [`fusion`], [`gate`], [`image_review`], [`inspection`], [`instruction`], [`policy`], [`privacy`], [`report`], [`retention`], [`rollout`], [`ruling`], [`scans`], [`schedule`], [`search`], [`rescan`], [`selection`], [`sharing`], [`targeting`], [`visit`] |
 //! | `cluster` | Nodes, actor placement, messages, readiness, alarms and drills | [`alarm`], [`drill`], [`job`], [`mail`], [`message`], [`placement`], [`readiness`], [`recovery`], [`roster`], [`store_fault`] |
 //! | `auth` | Identities, roles, accounts, sessions and webhook subscriptions | [`access`], [`account`], [`session`], [`user`], [`webhook`] |
-//! | `log` | Commands, their outcomes, and the events of the decision log | [`command`], [`event`], [`outcome`], [`rebuilding`] |
+//! | `log` | Commands, their outcomes, and the events of the decision log | [`command`], [`event`], [`outcome`], [`rebuilding`], [`sealed_reason`] |
 //! | `ledger` | The replicated state machine | [`ledger`] |
 //! | `operations` | Read-only views of the ledger that nodes act on | [`calls`], [`health_alarms`], [`overdue`], [`replica_placement`] |
 //! | `audit` | Invariant checks on the decision log | [`audit`] |
@@ -47,7 +47,7 @@ pub use auth::{access, account, session, user, webhook};
 pub use base::{backoff, codec, detail, finding, id, merkle, text, text_file, version};
 pub use cluster::{alarm, drill, job, mail, message, placement, readiness, recovery, roster, store_fault};
 pub use freight::{document, equipment, exchange, goods_text, manifest, manifest::packed, routing, shipment};
-pub use log::{command, event, outcome, rebuilding};
+pub use log::{command, event, outcome, rebuilding, sealed_reason};
 pub use operations::{calls, health_alarms, overdue, replica_placement};
 pub use screening::{
     air, alignment, appearance, approval, casework, checks, drift, examination, fusion, gate, image_review, inspection,

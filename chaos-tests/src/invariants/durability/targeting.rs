@@ -7,6 +7,7 @@ use portcullis_proto::v1 as pb;
 use portcullis_wire::selection::encode_channel;
 use prost::Message as _;
 
+use super::is_logged_as;
 use crate::history::Request;
 
 /// Whether an event matches the request and its response.
@@ -21,7 +22,7 @@ pub(super) fn matches_request(event: &Event, request: &Request, response_bytes: 
                 && sent.action() == encode_channel(spec.action)
         }
         (Request::RetireRule(sent), Event::RuleRetired { rule, reason }) => {
-            sent.rule == rule.0.to_string() && sent.reason == *reason
+            sent.rule == rule.0.to_string() && is_logged_as(&sent.reason, reason)
         }
         (Request::PlaceHold(sent), Event::HoldPlaced { equipment, .. }) => sent.equipment_id == equipment.to_string(),
         (
@@ -36,11 +37,11 @@ pub(super) fn matches_request(event: &Event, request: &Request, response_bytes: 
             let is_requested_referral =
                 |ground: &Ground| matches!(ground, Ground::Referral(to) if encode_channel(*to) == sent.channel());
             sent.inspection == inspection.0
-                && sent.reason == *reason
+                && is_logged_as(&sent.reason, reason)
                 && selection.grounds.iter().any(is_requested_referral)
         }
         (Request::Refer(sent), Event::RescanOrdered { inspection, reason, .. }) => {
-            sent.inspection == inspection.0 && sent.reason == *reason && sent.channel() == pb::Channel::Scan
+            sent.inspection == inspection.0 && is_logged_as(&sent.reason, reason) && sent.channel() == pb::Channel::Scan
         }
         (
             Request::Examine(sent),
@@ -52,9 +53,11 @@ pub(super) fn matches_request(event: &Event, request: &Request, response_bytes: 
             },
         ) => {
             let find_count = sent.result.as_ref().map(|result| result.finds.len());
-            sent.inspection == inspection.0
-                && sent.correction == *correction
-                && find_count == Some(examination.finds.len())
+            let has_correction = match (&sent.correction, correction) {
+                (Some(sent), Some(logged)) => is_logged_as(sent, logged),
+                (sent, logged) => sent == logged,
+            };
+            sent.inspection == inspection.0 && has_correction && find_count == Some(examination.finds.len())
         }
         (_, Event::ApprovalRequested { action, .. }) => awaits_officer(action, request, response_bytes) == Some(true),
         (_, Event::Approved { action, .. }) => awaits_officer(action, request, response_bytes) == Some(false),

@@ -6,7 +6,7 @@ use portcullis_domain::visit::{Closure, StopKey, StopTarget};
 use portcullis_proto::v1 as pb;
 use prost::Message as _;
 
-use super::DecodedLog;
+use super::{DecodedLog, is_logged_as};
 use crate::history::Request;
 
 /// Returns whether these entries result from applying a request exactly once. One request can log several entries: its
@@ -106,7 +106,10 @@ pub(super) fn matches_request(event: &Event, request: &Request, response_bytes: 
             Event::VisitClosed {
                 inspection, closure, ..
             },
-        ) => sent.inspection == inspection.0 && *closure == Closure::Officer(sent.reason.clone()),
+        ) => {
+            sent.inspection == inspection.0
+                && matches!(closure, Closure::Officer(reason) if is_logged_as(&sent.reason, reason))
+        }
         (Request::ReportNqr(sent), Event::NqrReported { inspection, status, .. }) => {
             let stops_container = matches!(sent.status(), pb::NqrStatus::Ordered | pb::NqrStatus::Alarm);
             sent.inspection == inspection.0 && stops_container == status.stops_container()

@@ -19,9 +19,11 @@ mod response;
 mod streaming;
 #[cfg(test)]
 mod tests;
+mod texts;
 mod unary;
 
 pub use self::grpc::Services;
 pub use self::json::{JsonError, event_json, to_json};
 pub use self::layer::{Connect, ConnectLayer};
 pub use self::node::Node;
+pub use self::texts::AnyMessage;

@@ -79,18 +79,22 @@ impl PersonalData {
     ) -> Result<(Digest, Option<WriteWarning>), Status> {
         self.check_founded().await?;
         let note = Arc::new(Record::new(Kind::Note, rand::random(), &text));
-        let id = note.id();
-        if let Ok(Ok(())) = timeout(
-            request_timeout / STORE_TIMEOUT_DIVISOR,
-            self.store(vec![Arc::clone(&note)]),
-        )
-        .await
-        {
-            return Ok((id, None));
+        Ok((note.id(), self.store_or_defer(vec![note], request_timeout).await))
+    }
+
+    /// Stores notes on a quorum, or keeps them to store later and returns a warning.
+    pub(super) async fn store_or_defer(
+        &self,
+        notes: Vec<Arc<Record>>,
+        request_timeout: Duration,
+    ) -> Option<WriteWarning> {
+        let time_limit = request_timeout / STORE_TIMEOUT_DIVISOR;
+        if let Ok(Ok(())) = timeout(time_limit, self.store(notes.clone())).await {
+            return None;
         }
-        self.0.backlog.add(note);
-        let _ = timeout(request_timeout / STORE_TIMEOUT_DIVISOR, self.update_spill_file()).await;
-        Ok((id, Some(WriteWarning::NoteNotStored)))
+        notes.into_iter().for_each(|note| self.0.backlog.add(note));
+        let _ = timeout(time_limit, self.update_spill_file()).await;
+        Some(WriteWarning::NoteNotStored)
     }
 
     /// Brings the spill file up to date with the backlog. The first call also takes over the notes of an earlier run.

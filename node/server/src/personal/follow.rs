@@ -7,7 +7,7 @@ use portcullis_domain::document::DocumentKind;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::Event;
 use portcullis_domain::finding::is_exercise;
-use portcullis_domain::id::{Digest, InspectionNo};
+use portcullis_domain::id::{Digest, InspectionNo, Timestamp};
 use portcullis_domain::inspection::Ruling;
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::manifest::{Manifest, Party, PartyRole, Personal};
@@ -329,7 +329,34 @@ pub(crate) fn store_changes_for(event: &Event) -> Vec<Change> {
         changes.extend(scan.names.iter().map(|name| Change::Paired(record, *name)));
     }
     changes.retain(|item| !matches!(item, Change::Standing { id, .. } | Change::Linked(_, id) if *id == HOLD_NOTE));
+    // These come first, because they register the visit.
+    changes.splice(..0, event.reason_records().flat_map(|id| reason_changes(event, id)));
     changes
+}
+
+/// Links a sealed reason to its event's inspection, like a note. Any other reason expires by its own age, and that of a
+/// legal hold only after the hold.
+fn reason_changes(event: &Event, id: Digest) -> Vec<Change> {
+    let subjects = event.subjects();
+    if let (Some(&no), Some(container)) = (subjects.inspections.first(), subjects.equipment) {
+        let (container, exercise) = (container.to_string(), false);
+        return vec![
+            Change::Visit {
+                no,
+                container,
+                exercise,
+            },
+            Change::Linked(no, id),
+        ];
+    }
+    let (owner, until) = match event {
+        Event::LegalHoldSet { inspection, held, .. } => (
+            format!("legal-hold/{}", inspection.0),
+            held.then_some(Timestamp(u64::MAX)),
+        ),
+        _ => (format!("reason/{id}"), None),
+    };
+    vec![Change::Standing { id, owner, until }]
 }
 
 /// Returns the owner key for the note of a stop, which is another agency's hold or a hold on a bill of lading. The key
@@ -449,6 +476,31 @@ mod tests {
         };
         assert!(matches!(&reported(Some(no))[..], [Change::Visit { .. }, link] if *link == Change::Linked(no, id)));
         assert!(matches!(reported(None)[..], [Change::Standing { id: record, .. }] if record == id));
+    }
+
+    #[test]
+    fn reason_expires_with_its_visit_or_after_its_legal_hold() {
+        let (id, inspection) = (Digest([1; 32]), InspectionNo(4));
+        let reason = || portcullis_domain::sealed_reason::reference(id);
+        let withdrawn = store_changes_for(&Event::Withdrawn {
+            inspection,
+            equipment: "MSKU1234565".parse().unwrap(),
+            reason: reason(),
+        });
+        assert!(matches!(withdrawn[0], Change::Visit { .. }));
+        assert_eq!(
+            withdrawn[1..],
+            [Change::Linked(inspection, id), Change::Withdrawn(inspection)]
+        );
+        for (held, until) in [(true, Some(Timestamp(u64::MAX))), (false, None)] {
+            let (reason, owner) = (reason(), "legal-hold/4".to_owned());
+            let changes = store_changes_for(&Event::LegalHoldSet {
+                inspection,
+                held,
+                reason,
+            });
+            assert_eq!(changes, [Change::Standing { id, owner, until }]);
+        }
     }
 
     #[test]

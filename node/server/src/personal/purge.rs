@@ -60,6 +60,7 @@ impl PersonalData {
         self.wait_applied(log_size).await;
         let replica = &self.0.replica;
         let mut orphans = replica.with_store(|store| store.unreferenced()).await?;
+        self.spare_pending_reasons(&mut orphans);
         if !orphans.is_empty() {
             sleep(if urgent { URGENT_GRACE_PERIOD } else { GRACE_PERIOD }).await;
         }
@@ -79,11 +80,20 @@ impl PersonalData {
                 Err(_) => sleep(RETRY_DELAY).await,
             }
         };
+        // In this order, a reason whose second ruling arrives in between is either spared or referenced.
+        self.spare_pending_reasons(&mut orphans);
+        let log_size = log_size.max(self.0.consensus.view().log_size);
         self.wait_applied(log_size).await;
         replica
             .with_store(move |store| store.delete_unreferenced(&orphans))
             .await?;
         self.checkpoint().await
+    }
+
+    /// Removes the reasons of first rulings, to which only the ledger refers.
+    fn spare_pending_reasons(&self, orphans: &mut Vec<Digest>) {
+        let pending = BTreeSet::from_iter(self.0.consensus.view().ledger.pending_reason_records());
+        orphans.retain(|id| !pending.contains(id));
     }
 
     /// Checkpoints the store, retrying while a backup is reading its files.

@@ -1,5 +1,5 @@
-//! Seals commands before they are proposed: replaces party names with commitments (salted hashes), and stores the names
-//! separately.
+//! Seals commands before they are proposed: replaces party names and reasons with commitments (salted hashes), and
+//! stores their texts separately.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::Ordering;
@@ -17,6 +17,7 @@ use portcullis_domain::inspection::{Inspection, Ruling};
 use portcullis_domain::manifest::{Party, PartyDetails, Personal};
 use portcullis_domain::outcome::{Refusal, RefusalReason};
 use portcullis_domain::packed::PackedManifest;
+use portcullis_domain::version::Rule;
 use portcullis_domain::visit::Collector;
 use portcullis_personal::{Kind, Record};
 use portcullis_proto::v1::WriteWarning;
@@ -26,6 +27,7 @@ use tonic::Status;
 
 use super::commitments::KnownParties;
 use super::parties::redact_names;
+use super::reasons::seal_reason;
 use super::{PersonalData, no_quorum, not_stored, read_error_to_write_error};
 use crate::closed;
 
@@ -39,8 +41,8 @@ pub(crate) struct SealedBatch<'a> {
     containers: Vec<EquipmentId>,
     /// The sealing error, and the indices of the commands that needed sealing.
     failure: Option<(Status, Vec<usize>)>,
-    /// The indices of commands that stop a container, each with a warning if its text was withheld.
-    stop_warnings: BTreeMap<usize, Option<WriteWarning>>,
+    /// By a command's index, the warning that its text was withheld or is not stored yet.
+    warnings: BTreeMap<usize, Option<WriteWarning>>,
 }
 
 impl SealedBatch<'_> {
@@ -50,9 +52,9 @@ impl SealedBatch<'_> {
         affected.binary_search(&index).is_ok().then(|| status.clone())
     }
 
-    /// Returns the warning for the command at `index`, if its text was withheld.
+    /// Returns the warning for the command at `index`, if its text was withheld or is not stored yet.
     pub(crate) fn warning(&self, index: usize) -> Option<WriteWarning> {
-        self.stop_warnings.get(&index).copied().flatten()
+        self.warnings.get(&index).copied().flatten()
     }
 
     /// Unpins the records so that unreferenced ones can be deleted. Call this once every command was applied or
@@ -213,9 +215,49 @@ fn unsealed_record(party: &Party) -> Option<Arc<Record>> {
 }
 
 impl PersonalData {
-    /// Replaces parties with commitments, stores their records on a quorum in one round trip, and redacts reasons.
-    /// Goods descriptions are read, and collectors screened, first. All external commands pass through this method.
+    /// Replaces parties and reasons with commitments, and stores their records on a quorum. All external commands pass
+    /// through this method.
     pub(crate) async fn seal(&self, commands: &mut [&mut ExternalCommand], time_limit: Duration) -> SealedBatch<'_> {
+        let deadline = Instant::now() + time_limit;
+        let mut sealed = self.seal_names(commands, deadline).await;
+        if (self.0.consensus).with_ledger(|ledger| ledger.is_rule_active(Rule::ReasonsAreErasable)) {
+            self.seal_reasons(commands, &mut sealed, deadline).await;
+        }
+        sealed
+    }
+
+    /// Never fails: if the store does, the reasons wait like the note of a hold.
+    async fn seal_reasons(
+        &self,
+        commands: &mut [&mut ExternalCommand],
+        sealed: &mut SealedBatch<'_>,
+        deadline: Instant,
+    ) {
+        let (mut indices, mut notes) = (Vec::new(), Vec::new());
+        for (index, command) in commands.iter_mut().enumerate() {
+            let reason = command
+                .body
+                .erasable_reason_mut()
+                .filter(|_| sealed.refusal(index).is_none());
+            if let Some(note) = reason.and_then(seal_reason) {
+                sealed.pinned.push(note.id());
+                indices.push(index);
+                notes.push(note);
+            }
+        }
+        if notes.is_empty() {
+            return;
+        }
+        let remaining = deadline.saturating_duration_since(Instant::now());
+        let warning = Box::pin(self.store_or_defer(notes, remaining)).await;
+        sealed
+            .warnings
+            .extend(indices.into_iter().map(|index| (index, warning)));
+    }
+
+    /// Seals parties in one round trip, and redacts their names from reasons. Goods descriptions are read, and
+    /// collectors screened, first.
+    async fn seal_names(&self, commands: &mut [&mut ExternalCommand], deadline: Instant) -> SealedBatch<'_> {
         self.read_goods_text(commands);
         for command in commands.iter_mut() {
             crate::vague_goods::add_findings(&self.0.vague_goods, &mut command.body);
@@ -225,7 +267,7 @@ impl PersonalData {
                 ledger.discard_impossible_mass(&mut command.body);
             }
         });
-        let (deadline, mut stop_warnings) = (Instant::now() + time_limit, BTreeMap::new());
+        let mut stop_warnings = BTreeMap::new();
         for (index, command) in commands.iter_mut().enumerate() {
             if let Some((no, reason)) = stop_reason_mut(&mut command.body)
                 && let Some(case) = self.0.consensus.with_ledger(|ledger| ledger.inspection(no).cloned())
@@ -254,7 +296,7 @@ impl PersonalData {
             pinned: Vec::new(),
             containers: Vec::new(),
             failure: None,
-            stop_warnings,
+            warnings: stop_warnings,
         };
         if parts.is_empty() {
             return sealed;

@@ -6,6 +6,7 @@ mod certificate;
 mod certificate_alarm;
 mod http_api;
 mod identity;
+mod reasons;
 mod register;
 mod request_timeout;
 mod serving;

@@ -65,6 +65,7 @@ use tower::util::BoxCloneSyncService;
 
 use super::body_budget::BodyBudget;
 use super::http_api;
+use super::reasons::reveal_in_responses;
 use super::request_timeout::TimeoutLayer;
 use crate::access::{ConnectionLimiter, Guard, METRICS_PATH, Monitor, authenticate_incoming};
 use crate::heartbeat::Heartbeats;
@@ -176,8 +177,8 @@ pub(super) fn serve(
         .add_service(public_service!(ClusterServiceServer))
         .add_service(MembershipServiceServer::new(handlers.clone()).max_decoding_message_size(64 << 10))
         .add_service(LinkServiceServer::new(link).max_decoding_message_size(max_message_bytes))
-        .add_service(HeartbeatServiceServer::new(heartbeats.clone()).max_decoding_message_size(64 << 10))
-        .prepare();
+        .add_service(HeartbeatServiceServer::new(heartbeats.clone()).max_decoding_message_size(64 << 10));
+    let services = reveal_in_responses(services, handlers.personal_data()).prepare();
     let backend = BoxCloneSyncService::new(guard.layer(services.clone()));
     let routes = services
         .into_axum_router()

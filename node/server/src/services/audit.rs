@@ -93,7 +93,7 @@ impl AuditService for GrpcServices {
         let id = Digest(id);
         let size = ensure_log_size(core, &rpc, entry.saturating_add(1)).await?;
         let leaf = core.read_leaf(entry).await?;
-        let mut records = leaf.iter().flat_map(|leaf| leaf.event.personal_records());
+        let mut records = leaf.iter().flat_map(|leaf| records_of(&leaf.event));
         let referenced = records.find(|(_, record)| *record == id);
         let (inspection, _) = referenced.ok_or_else(|| invalid("the entry does not hold it"))?;
         let mut response = pb::OpenCommitmentResponse::default();
@@ -116,6 +116,13 @@ impl AuditService for GrpcServices {
         }
         Ok(Response::new(response))
     }
+}
+
+/// Returns the personal data records that an event refers to, including its reasons.
+fn records_of(event: &Event) -> impl Iterator<Item = (Option<InspectionNo>, Digest)> {
+    let inspection = event.subjects().inspections.first().copied();
+    let reasons = event.reason_records().map(move |id| (inspection, id));
+    event.personal_records().into_iter().chain(reasons)
 }
 
 /// Returns the local log size, first catching up if it is below `size`. After a failover, this node may be behind the

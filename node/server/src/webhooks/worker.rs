@@ -254,6 +254,7 @@ impl Worker {
             let found = found.map_err(|error| format!("the container of entry {entry} cannot be read: {error}"))?;
             event.equipment_id = found.map(|(case, _)| case.equipment.to_string()).unwrap_or_default();
         }
+        let event = Box::pin(shared.personal.reveal_event_reasons(event)).await;
         let message = Message::from_event(origin, event, superseded);
         let message = message.map_err(|error| format!("entry {entry} cannot be encoded: {error}"))?;
         let sent = self.sender.send(&webhook, &message, shared.settings.timeout).await;

@@ -6,6 +6,7 @@ use portcullis_domain::codec::from_bytes;
 use portcullis_domain::event::Leaf;
 use portcullis_domain::id::{Digest, EntryNo};
 use portcullis_domain::merkle::leaf_hash;
+use portcullis_domain::sealed_reason;
 use portcullis_proto::v1;
 use portcullis_wire::audience::Audience;
 use portcullis_wire::event::encode_event_for;
@@ -196,16 +197,21 @@ impl CheckedEntry {
     }
 
     /// Returns the event decoded locally from the Merkle leaf. If the leaf cannot be decoded, returns the event as the
-    /// node reported it.
+    /// node reported it. The texts of sealed reasons also come from the node.
     fn event(&self, response: &v1::GetEntryResponse) -> Value {
         let decoded = self
             .leaf
             .as_ref()
             .map(|leaf| encode_event_for(Audience::Customs, EntryNo(response.entry), leaf));
-        decoded
-            .or_else(|| response.event.clone())
-            .map(|event| to_json("Event", &event))
-            .unwrap_or_default()
+        let reported = response
+            .event
+            .as_ref()
+            .map(|event| to_json("Event", event))
+            .unwrap_or_default();
+        let Some(decoded) = decoded else { return reported };
+        let mut event = to_json("Event", &decoded);
+        copy_reasons(&mut event, &reported);
+        event
     }
 
     fn json(&self, response: &v1::GetEntryResponse) -> Value {
@@ -237,6 +243,19 @@ impl CheckedEntry {
         let details = layout.section("Details", |_| format!("{event:#}"));
         let leaf = layout.section(&format!("Leaf ({} bytes)", response.leaf.len()), |_| bytes.join("\n"));
         format!("{facts}\n{details}{leaf}")
+    }
+}
+
+/// Replaces each text of `decoded` that refers to a sealed reason with the same field of `reported`.
+fn copy_reasons(decoded: &mut Value, reported: &Value) {
+    match (decoded, reported) {
+        (Value::String(text), Value::String(revealed)) if text.contains(sealed_reason::PREFIX) => {
+            text.clone_from(revealed)
+        }
+        (Value::Object(fields), _) => {
+            (fields.iter_mut()).for_each(|(name, field)| copy_reasons(field, &reported[name]))
+        }
+        _ => {}
     }
 }
 

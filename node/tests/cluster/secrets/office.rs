@@ -188,7 +188,7 @@ impl Office {
                 self.plant("bill hold reason")
             ),
             format!("inspection note {LISTED} {}", self.plant("case note")),
-            format!("inspection refer {DECLARED} --reason tip"),
+            format!("inspection refer {DECLARED} --reason {}", self.plant("referral reason")),
             format!(
                 "inspection examine {DECLARED} --method full --nothing-found --photo DIR/photo.png --notes {}",
                 self.plant("examination notes")
@@ -341,10 +341,12 @@ impl Office {
         for name in ["draw key", "log key", "share key", "password hash"] {
             assert!(!self.marker(name).is_empty());
         }
-        let pem = std::fs::read_to_string(self.port.path("node-1.pem")).unwrap();
-        let first_line = pem.lines().skip_while(|line| !line.contains("PRIVATE KEY")).nth(1);
-        self.transient
-            .push(("TLS key", STANDARD.decode(first_line.unwrap()).unwrap()));
+        for (name, file) in [("TLS key", "node-1.pem"), ("CA key", "pki/authority.key")] {
+            let pem = std::fs::read_to_string(self.port.path(file)).unwrap();
+            let first_line = pem.lines().skip_while(|line| !line.contains("PRIVATE KEY")).nth(1);
+            self.transient
+                .push((name, STANDARD.decode(first_line.unwrap()).unwrap()));
+        }
     }
 }
 

@@ -30,23 +30,32 @@ fn has_key(text: &Value, key: [u8; 32]) -> bool {
     !find(&[("key", key.to_vec())], &[text.to_string().into_bytes()]).is_empty()
 }
 
+fn header<'a>(head: &'a str, name: &str) -> &'a str {
+    head.lines().find_map(|line| line.strip_prefix(name)).unwrap()
+}
+
+/// Accepts a webhook's next request, and returns its head and body.
+pub(super) async fn receive_request(office: &Office) -> (String, String) {
+    let (mut stream, mut head) = (BufReader::new(office.receiver.accept().await.unwrap().0), String::new());
+    while !head.ends_with("\r\n\r\n") {
+        assert!(stream.read_line(&mut head).await.unwrap() > 0, "{head}");
+    }
+    let mut body = vec![0; header(&head, "content-length: ").parse().unwrap()];
+    stream.read_exact(&mut body).await.unwrap();
+    let response = b"HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: 0\r\n\r\n";
+    // The sender may have timed out while the request waited here.
+    let _ = stream.write_all(response).await;
+    (head, String::from_utf8(body).unwrap())
+}
+
 /// Returns the signatures of a test delivery, and the text that they sign.
 async fn receive_delivery(office: &Office) -> (String, String) {
-    let receive = async {
-        let (mut stream, mut head) = (BufReader::new(office.receiver.accept().await.unwrap().0), String::new());
-        while !head.ends_with("\r\n\r\n") {
-            assert!(stream.read_line(&mut head).await.unwrap() > 0, "{head}");
-        }
-        let header = |name: &str| head.lines().find_map(|line| line.strip_prefix(name)).unwrap();
-        let mut body = vec![0; header("content-length: ").parse().unwrap()];
-        stream.read_exact(&mut body).await.unwrap();
-        let response = b"HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: 0\r\n\r\n";
-        stream.write_all(response).await.unwrap();
-        let (id, time) = (header("webhook-id: "), header("webhook-timestamp: "));
-        let signed = format!("{id}.{time}.{}", String::from_utf8(body).unwrap());
-        (header("webhook-signature: ").to_owned(), signed)
-    };
-    tokio::join!(receive, office.run(ANA, "webhook test tos")).0
+    let ((head, body), _) = tokio::join!(receive_request(office), office.run(ANA, "webhook test tos"));
+    let (id, time) = (header(&head, "webhook-id: "), header(&head, "webhook-timestamp: "));
+    (
+        header(&head, "webhook-signature: ").to_owned(),
+        format!("{id}.{time}.{body}"),
+    )
 }
 
 async fn assert_receiver_can_change_its_secret(office: &Office, new: &str) {

@@ -22,7 +22,7 @@ pub enum AttachmentKind {
     Readings,
     /// A trained model.
     Models,
-    /// A name, note, photo or watch-list hit. Its digest is salted.
+    /// A name, note, reason, photo or watch-list hit. Its digest is salted.
     Personal,
 }
 
@@ -133,6 +133,9 @@ impl Attachment {
         }
         for digest in event.readings() {
             add(AttachmentKind::Readings, digest);
+        }
+        for record in event.reason_records() {
+            add(AttachmentKind::Personal, record);
         }
         match event {
             Event::DocumentStored(document) => add(AttachmentKind::Documents, document.digest),

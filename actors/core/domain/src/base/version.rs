@@ -173,6 +173,7 @@ rules! {
     V8 OnlyCustomsStopsForeignCargo "Another terminal's refused document or reported exit only raises an alarm, and leaves the release alone.",
     V8 AbsentTrucksKeepTheirTurn "A container that misses its call-up keeps its waiting time, and pauses for longer each time.",
     V8 ConsignmentsCountOnce "A bill that is sent again under a new number, with the same code and mass, adds no mass.",
+    V8 ReasonsAreErasable "Commands contain only a reference to a reason about cargo or a party, and its text is erasable.",
     V8 BackupsAreEncrypted "A node that has a backup key encrypts what it writes to a backup store.",
     V8 ReplacedClustersFreeze "A cluster that meets a cluster that was restored from it freezes its releases.",
     V8 RevocationsAreBackedUp "A revoked role, a removed account or node, or a changed installation queues a backup.",

@@ -250,9 +250,11 @@ fn truncate_digest(Digest(digest): Digest) -> [u8; 16] {
     std::array::from_fn(|at| digest[at])
 }
 
-/// Encodes a request body for comparison with its retries. Parties are omitted, because their names get a new salt on
-/// each retry. Hashing the names without a salt would leave a trace of them after they are erased.
+/// Encodes a request body for comparison with its retries. Parties and sealed reasons are omitted, because they get a
+/// new salt on each retry. Hashing them without a salt would leave a trace of them after they are erased.
 fn put_comparable(body: &ExternalBody, out: &mut Vec<u8>) {
+    let without_reason = body.without_reason_record();
+    let body = without_reason.as_ref().unwrap_or(body);
     match body {
         ExternalBody::Announce(announcement) => announcement.put_without_parties(out),
         ExternalBody::Amend {

@@ -5,9 +5,10 @@
 
 use super::validation::check_reason;
 use super::{Decision, Ledger};
-use crate::base::id::{CommandNo, InspectionNo, Principal};
+use crate::base::id::{CommandNo, Digest, InspectionNo, Principal};
 use crate::log::event::Event;
 use crate::log::outcome::{Answer, Outcome, Refusal, RefusalReason};
+use crate::log::sealed_reason;
 use crate::screening::inspection::{Adjudication, Inspection, Ruling, Stage};
 use crate::screening::policy::Tier;
 use crate::screening::ruling::{Awaited, FirstRuling, FourEyesRule, MAX_RESERVATION_MS, PENDING_RULING_TTL_MS};
@@ -231,6 +232,12 @@ impl Ledger {
             equipment,
             ends: self.now.plus_millis(duration_ms),
         })
+    }
+
+    /// Returns the records of the reasons of first rulings. No log entry refers to them until a second officer decides.
+    pub fn pending_reason_records(&self) -> impl Iterator<Item = Digest> {
+        let first_rulings = self.sealed_rulings.values();
+        first_rulings.filter_map(|first| sealed_reason::record_of(&first.adjudication.reason))
     }
 
     /// Stores the first officer's ruling outside the log until the second officer decides. The ruling is stored only if

@@ -4,4 +4,5 @@ pub mod command;
 pub mod event;
 pub mod outcome;
 pub mod rebuilding;
+pub mod sealed_reason;
 pub(crate) mod transitions;

@@ -51,7 +51,7 @@ pub struct AuditExportArgs {
     /// The last day of the period, or the time at which it ends; by default now.
     #[arg(long, value_name = "DATE", value_parser = TimeBound::parse_end)]
     until: Option<TimeBound>,
-    /// Leave out original documents, names of parties, notes, photos and watch-list hits. Officers' names and reasons remain.
+    /// Leave out original documents, names of parties, notes, erasable reasons, photos and watch-list hits. Officers' names remain.
     #[arg(long)]
     no_personal_data: bool,
     /// Leave out raw readings, which take megabytes for each scan.

@@ -13,6 +13,7 @@ use portcullis_domain::id::Digest;
 use portcullis_domain::manifest::{Amount, PartyDetails, Personal};
 use portcullis_domain::recovery::{HOLD_NOTE, HOLD_NOTE_TEXT};
 use portcullis_domain::rollout::Percent;
+use portcullis_domain::sealed_reason::replace_references;
 use portcullis_domain::selection::{Ground, Selection};
 use portcullis_proto::v1;
 use portcullis_wire::audience::Audience;
@@ -58,7 +59,8 @@ pub(super) fn render_html(pack: &Pack, report: &Report, case: Option<&Case>) -> 
         }
         (verification_sections(pack, report))
     };
-    standalone_page(&title, &body)
+    let escaped_reason = |id| Some(html! { (read_personal_text(pack, id)) }.into_string());
+    replace_references(&standalone_page(&title, &body), escaped_reason)
 }
 
 fn section(title: &str, body: &Markup) -> Markup {
@@ -83,7 +85,7 @@ fn verification_sections(pack: &Pack, report: &Report) -> Markup {
     let personal_data_notice = match pack.manifest().personal_data {
         true => "This pack contains personal data.",
         false => {
-            "Documents, names of parties, notes and photos are left out. Officers' names and reasons remain in the log entries."
+            "Documents, names of parties, notes, photos and erasable reasons are left out. Officers' names remain in the log entries."
         }
     };
     let body = html! {
@@ -189,8 +191,8 @@ fn case_sections(pack: &Pack, case: &Case) -> Markup {
         (examination_section(pack, case))
         (notes_section(pack, case))
         (record.evidence())
-        (section("Log entries of the case", &entries_table(&timeline)))
-        (section("Log entries of its configuration", &entries_table(&encode_events(&case.configuration))))
+        (section("Log entries of the case", &entries_table(pack, &timeline)))
+        (section("Log entries of its configuration", &entries_table(pack, &encode_events(&case.configuration))))
         (section("Files", &files_table(pack, case)))
         @if let Some(policy) = policy {
             details.rule.fold {
@@ -391,7 +393,13 @@ fn notes_section(pack: &Pack, case: &Case) -> Markup {
     html! { @if !notes.is_empty() { (section("Officers' notes", &html! { table { tbody { @for note in &notes { (note) } } } })) } }
 }
 
-fn entries_table(events: &[v1::Event]) -> Markup {
+/// Inserts the reasons first, because a shortened reference cannot be resolved.
+fn entry_details(pack: &Pack, event: &v1::Event) -> String {
+    let details = case_file::all_event_details(event);
+    case_file::shorten_details(replace_references(&details, |id| Some(read_personal_text(pack, id))))
+}
+
+fn entries_table(pack: &Pack, events: &[v1::Event]) -> Markup {
     html! {
         table.s {
             thead { tr { th.r { "Entry" } th { "Time" } th { "Event" } th { "By" } th { "Details" } } }
@@ -401,7 +409,7 @@ fn entries_table(events: &[v1::Event]) -> Markup {
                     td.nw { (time::format_date_time(event.at_ms)) }
                     td.nw { (event.kind.replace('_', " ")) }
                     td { (event.actor.as_ref().map_or("", |actor| &actor.text)) }
-                    td.m { (case_file::event_details(event)) }
+                    td.m { (entry_details(pack, event)) }
                 }
             } }
         }
@@ -430,7 +438,7 @@ fn files_table(pack: &Pack, case: &Case) -> Markup {
                         )
                     }
                     AttachmentKind::Models => "Model".to_owned(),
-                    AttachmentKind::Personal => "Name, note, photo or hit".to_owned(),
+                    AttachmentKind::Personal => "Name, note, reason, photo or hit".to_owned(),
                 };
                 (entry.0, attachment, label)
             })

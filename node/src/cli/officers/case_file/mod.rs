@@ -304,6 +304,11 @@ fn in_points(detail: &str) -> String {
 /// Summarizes an event's details on one line. Omits digests and fields that other columns show. Lists other than
 /// `sensors` are shown as their length.
 pub(crate) fn event_details(event: &v1::Event) -> String {
+    shorten_details(all_event_details(event))
+}
+
+/// Like [`event_details`], at any length.
+pub(crate) fn all_event_details(event: &v1::Event) -> String {
     let serde_json::Value::Object(fields) = to_json("Event", event)["detail"].take() else {
         return String::new();
     };
@@ -327,7 +332,10 @@ pub(crate) fn event_details(event: &v1::Event) -> String {
             parts.push(format!("{name}={value}"));
         }
     }
-    let text = parts.join(" ");
+    parts.join(" ")
+}
+
+pub(crate) fn shorten_details(text: String) -> String {
     match text.char_indices().nth(MAX_DETAIL_CHARS) {
         Some((end, _)) => format!("{}...", &text[..end]),
         None => text,

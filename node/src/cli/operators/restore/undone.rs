@@ -15,6 +15,7 @@ use portcullis_domain::image_review::ImageVerdict;
 use portcullis_domain::inspection::{Inspection, Ruling, Stage};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::recovery::Lost;
+use portcullis_domain::sealed_reason;
 use portcullis_domain::webhook::WebhookChange;
 use portcullis_server::backup::store::Store;
 use portcullis_server::losses;
@@ -252,6 +253,14 @@ fn lost_holds(restored: &Ledger, newer: &Ledger) -> Vec<Lost> {
     holds(newer).difference(&holds(restored)).cloned().collect()
 }
 
+/// Omits a sealed reason, like the note of a hold, because the description enters the new log for good.
+fn with_reason(change: String, reason: &str) -> String {
+    match sealed_reason::record_of(reason) {
+        Some(_) => change,
+        None => format!("{change}: {reason}"),
+    }
+}
+
 /// Describes an event if losing it could release a container, expose or delete personal data, or misdirect webhook
 /// deliveries.
 fn describe_critical_event(event: &Event) -> Option<String> {
@@ -262,8 +271,10 @@ fn describe_critical_event(event: &Event) -> Option<String> {
             containers.first()?
         ),
         Event::HoldPlaced { equipment, .. } => format!("hold on {equipment}"),
-        Event::RescanOrdered { equipment, reason, .. } => format!("rescan of {equipment}: {reason}"),
-        Event::Selected { equipment, reason, .. } if !reason.is_empty() => format!("referral of {equipment}: {reason}"),
+        Event::RescanOrdered { equipment, reason, .. } => with_reason(format!("rescan of {equipment}"), reason),
+        Event::Selected { equipment, reason, .. } if !reason.is_empty() => {
+            with_reason(format!("referral of {equipment}"), reason)
+        }
         Event::ImageRead { equipment, reading, .. } if reading.report.verdict != ImageVerdict::Clear => format!(
             "verdict on the image of {equipment}: {}",
             reading.report.verdict.as_str()
@@ -286,7 +297,7 @@ fn describe_critical_event(event: &Event) -> Option<String> {
             inspection,
             held: true,
             reason,
-        } => format!("legal hold on inspection {}: {reason}", inspection.0),
+        } => with_reason(format!("legal hold on inspection {}", inspection.0), reason),
         Event::PrivacyRetentionSet { reason, .. } => format!("retention of personal data changed: {reason}"),
         Event::RuleAdded { rule, .. } => format!("targeting rule {} added", rule.0),
         Event::ListImported { list } => format!("watch list {} imported", list.name),
