@@ -68,8 +68,7 @@ pub fn decode_rule(
             let reason = "the rule would do nothing; give it a control, a priority or a deadline";
             return Err(InvalidField::new("action", reason));
         }
-        (true, false) if sensors.is_empty() => Channel::Release,
-        (true, false) => return Err(InvalidField::new("sensors", "they need a control, such as a scan")),
+        (true, false) => Channel::Release,
         (false, _) => decode_channel("action", rule.action)?,
     };
     Ok(RuleSpec {

@@ -255,10 +255,6 @@ mod tests {
         );
         assert_eq!(field(|rule| rule.action = 0), "action");
         assert_eq!(field(|rule| rule.priority = 256), "priority");
-        assert_eq!(
-            field(|rule| (rule.action, rule.priority, rule.sensors) = (0, 5, vec![2])),
-            "sensors"
-        );
         assert_eq!(field(|rule| rule.sensors = vec![99]), "sensors");
         assert_eq!(field(|rule| rule.reason = " ".to_owned()), "reason");
         assert_eq!(field(|rule| rule.reason.push('r')), "reason");

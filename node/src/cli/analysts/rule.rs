@@ -80,7 +80,7 @@ pub struct AddRuleArgs {
     name: String,
     /// The condition, in a subset of CEL; see docs/reference/rule-language.md and `rule fields`.
     expression: String,
-    /// The control to apply to matching containers. Without it, the rule selects nothing.
+    /// The control to apply to matching containers. Not with a priority or deadline, which terminals see.
     #[arg(long, value_enum, ignore_case = true, required_unless_present_any = ["priority", "due_within"])]
     action: Option<Action>,
     /// Raise the priority of matching containers that wait for a lane to this; higher goes first.
@@ -218,7 +218,7 @@ pub(crate) fn with_option_name(failure: Failure) -> Failure {
     let option = match failure.field.as_deref() {
         Some("until_ms") => "--until".to_owned(),
         Some("sensors") => "--sensor".to_owned(),
-        Some(field @ ("reason" | "instructions" | "owner")) => format!("--{field}"),
+        Some(field @ ("action" | "reason" | "instructions" | "owner")) => format!("--{field}"),
         _ => return failure,
     };
     failure.with_field(option)

@@ -8,6 +8,7 @@ list-party-placeholder = a placeholder stands for a trader's name
 list-sum-read-as-cargo = the mass in line { $line } equals the sum of the rows above, and was read as more cargo; if it is a total, label it "Total"
 list-sum-read-as-total = the mass in line { $line } equals the sum of the rows above, and was read as a total; if it is cargo, repeat its container number
 rule-deadline-range = give a time from 1 minute to 30 days
+rule-urgency-reveals = terminals see priorities and deadlines, which would reveal what this rule targets; use two rules: one with the control, and a broader one without a control or sensors
 scan-orders-limit = at most { $max } scan orders can wait for documents; upload their manifests first
 list-columns-same = the columns { $first } and { $second } mean the same; rename or remove one, or give a column mapping
 list-layout-unclear = { $quote }: { $why }

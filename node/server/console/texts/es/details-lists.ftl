@@ -12,3 +12,4 @@ detail-scan-orders-limit = como máximo { $max } órdenes de escaneo pueden espe
 detail-list-deadline-before-ready = se ignoró: es anterior a la hora en que el contenedor está listo
 detail-list-expected-priority = un número entero de 0 a 255, donde el más alto va primero
 detail-rule-deadline-range = indique un tiempo de 1 minuto a 30 días
+detail-rule-urgency-reveals = las terminales ven las prioridades y los plazos, lo que revelaría qué busca esta regla; use dos reglas: una con el control y otra más amplia sin control ni sensores

@@ -11,3 +11,4 @@ detail-scan-orders-limit = { $max } ordres de scan au plus peuvent attendre des 
 detail-list-deadline-before-ready = valeur ignorée : elle précède l’heure à laquelle le conteneur est prêt
 detail-list-expected-priority = un nombre entier de 0 à 255, le plus élevé passant d’abord
 detail-rule-deadline-range = indiquez une durée de 1 minute à 30 jours
+detail-rule-urgency-reveals = les terminaux voient les priorités et les échéances, ce qui révélerait ce que cette règle cible ; utilisez deux règles : l’une avec le contrôle, et une autre, plus large, sans contrôle ni capteurs

@@ -17,8 +17,11 @@ use crate::screening::targeting::{ACTIVE_RULES_MAX, DUE_WITHIN_RANGE_MS, LISTS_M
 impl Ledger {
     pub(super) fn add_rule(&self, spec: Arc<RuleSpec>) -> Result<Decision, Refusal> {
         let invalid = |field: &str, detail: Detail| refuse(RefusalReason::InvalidArgument, field, detail);
-        if spec.action == Channel::Release && (spec.urgency.is_none() || spec.selects()) {
+        if spec.selects() && spec.action == Channel::Release {
             return invalid("action", detail!("rule-releases"));
+        }
+        if !spec.selects() && (spec.action != Channel::Release || !spec.sensors.is_empty()) {
+            return invalid("action", detail!("rule-urgency-reveals"));
         }
         if (spec.urgency.due_within_ms).is_some_and(|ms| !DUE_WITHIN_RANGE_MS.contains(&ms)) {
             return invalid("due_within_ms", detail!("rule-deadline-range"));

@@ -70,7 +70,7 @@ impl Ledger {
         })
     }
 
-    /// Counts a container's first match for the rules that select nothing. A selection counts the hits of the others.
+    /// Counts a container's first match as a hit of its rules.
     fn count_urgency_hits(&mut self, no: InspectionNo) {
         let Some(case) = self.cases.get(no) else {
             return;
@@ -78,10 +78,7 @@ impl Ledger {
         if case.is_exercise() || case.visit.lane_work.urgency.is_some() {
             return;
         }
-        let rules = self
-            .matching_urgency_rules(case)
-            .filter(|(_, rule)| !rule.spec.selects());
-        for rule in Vec::from_iter(rules.map(|(rule, _)| rule)) {
+        for rule in Vec::from_iter(self.matching_urgency_rules(case).map(|(rule, _)| rule)) {
             self.update_rule(rule, |record| record.hits += 1);
         }
     }

@@ -28,7 +28,7 @@ pub struct RuleSpec {
     pub source: String,
     /// The compiled condition.
     pub condition: Condition,
-    /// The control that a matching container gets. [`Channel::Release`] means none, and requires an `urgency`.
+    /// The control that a matching container gets. [`Channel::Release`] means none, for a rule with an `urgency`.
     pub action: Channel,
     /// Additional sensors. If not empty, matching containers are scanned regardless of `action`.
     pub sensors: Vec<Modality>,
@@ -80,9 +80,10 @@ impl Canonical for RuleSpec {
 }
 
 impl RuleSpec {
-    /// Returns whether a match needs a control. Otherwise the rule only affects the calling order.
+    /// Returns whether a match needs a control. Otherwise the rule only affects the calling order. It never does
+    /// both, because terminals see priorities and deadlines.
     pub fn selects(&self) -> bool {
-        self.action != Channel::Release || !self.sensors.is_empty()
+        self.urgency.is_none()
     }
 
     pub(crate) fn min_version(&self) -> Version {

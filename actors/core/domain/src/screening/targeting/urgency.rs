@@ -80,6 +80,8 @@ impl Inspection {
             .filter(|_| !applied.is_deadline_final)
             .map(|ms| self.waiting_since().plus_millis(ms))
             .map(|at| self.stated_due_at().map_or(at, |stated| stated.min(at)))
+            // Repeated absences restart the wait, which must not erase a missed deadline.
+            .filter(|at| self.missed_call_ups() == 0 || self.due_at.is_none_or(|current| *at <= current))
             .filter(|at| is_first_match || Some(*at) != self.due_at);
         let amendment = Amendment {
             priority,

@@ -3,6 +3,7 @@
 use portcullis_domain::codec::{from_bytes, to_bytes};
 use portcullis_domain::command::{AbortCause, ActorBody, ExternalBody, TargetingCommand, VisitCommand};
 use portcullis_domain::event::{Actor, Amendment, Event};
+use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::inspection::Stage;
 use portcullis_domain::outcome::RefusalReason;
@@ -94,14 +95,22 @@ fn a_rule_without_a_control_selects_nothing_even_if_its_result_is_unknown() {
         assert_eq!(port.announce(container, country), Stage::Released);
         assert_eq!(port.case(container).targeting.selection.as_ref().unwrap().grounds, []);
     }
-    let scanning_rule = RuleSpec {
-        urgency: URGENT,
-        ..rule_for("PE", Channel::Scan)
-    };
-    add(&mut port, scanning_rule).unwrap();
-    assert_eq!(port.announce(LATER_FRUIT, "PE"), Stage::Queued);
-    assert_eq!(urgency(&port, LATER_FRUIT), (5, Some(3)));
     port.assert_consistent();
+}
+
+#[test]
+fn a_rule_that_selects_cannot_set_an_urgency_that_would_reveal_it() {
+    let mut port = busy_port();
+    for (action, sensors) in [(Channel::Scan, vec![]), (Channel::Release, vec![Modality::Radiography])] {
+        let spec = RuleSpec {
+            action,
+            sensors,
+            ..fruit_rule(URGENT)
+        };
+        let body = ExternalBody::Targeting(TargetingCommand::AddRule(spec.into()));
+        let refusal = port.send_external("analyst", body).unwrap_err();
+        assert!(refusal.detail.contains("use two rules"), "{refusal:?}");
+    }
 }
 
 #[test]
@@ -213,5 +222,33 @@ fn a_repeated_arrival_report_ends_the_pause_after_a_missed_call_up() {
     port.cluster(placement).unwrap();
     port.actor(scheduler, ActorBody::Enqueue { inspection }).unwrap();
     assert_eq!(port.stage(FRUIT), Stage::Queued);
+    port.assert_consistent();
+}
+
+#[test]
+fn missed_call_ups_never_postpone_the_deadline_of_a_rule() {
+    let mut port = busy_port();
+    add(&mut port, fruit_rule(URGENT)).unwrap();
+    port.announce_only(FRUIT, "EC");
+    port.profile(FRUIT);
+    let first = port.case(FRUIT);
+    let (inspection, cause) = (first.no, AbortCause::TimedOut);
+    let (lane, scheduler) = (
+        ActorKey::Lane(SCANNING_LANE),
+        ActorKey::Scheduler(first.terminal.clone()),
+    );
+    port.cluster(build::placements([scheduler.clone()]).last().unwrap())
+        .unwrap();
+    for _ in 0..6 {
+        port.actor(lane.clone(), ActorBody::Claim { inspection }).unwrap();
+        port.actor(lane.clone(), ActorBody::Abort { inspection, cause })
+            .unwrap();
+        let pause_ms = port.case(FRUIT).ready_at.millis_since(port.now);
+        port.wait(pause_ms);
+        port.actor(scheduler.clone(), ActorBody::Enqueue { inspection })
+            .unwrap();
+        assert_eq!(port.case(FRUIT).due_at, first.due_at);
+    }
+    assert!(port.case(FRUIT).waiting_since() > first.waiting_since());
     port.assert_consistent();
 }
