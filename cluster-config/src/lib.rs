@@ -52,7 +52,7 @@ pub use policy_file::{
 };
 pub use port_file::{
     CargoKind, ListedArrival, PortClosure, PortFile, PortLane, PortTerminal, PortTime, PortVessel, Timetable,
-    TooMuchTraffic, TruckStream,
+    TooMuchTraffic, TruckStream, utc_offsets,
 };
 pub use reference::reference;
 pub use schema::archive::ArchiveSection;

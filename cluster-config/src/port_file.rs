@@ -16,7 +16,7 @@ use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::{LaneId, TerminalId};
 
 pub(crate) use self::schema::PORT_TABLE;
-pub use self::time::{PortClosure, PortTime};
+pub use self::time::{PortClosure, PortTime, utc_offsets};
 pub use self::timetable::{Timetable, TooMuchTraffic};
 
 /// A validated port file. Every terminal that it mentions is in `terminals`.

@@ -141,7 +141,7 @@ pub(super) fn instant(local: DateTime, zone: &TimeZone) -> Timestamp {
 }
 
 /// Returns the zone's offsets from UTC during a period.
-pub(super) fn utc_offsets(zone: &TimeZone, period: &Range<Timestamp>) -> UtcOffsets {
+pub fn utc_offsets(zone: &TimeZone, period: &Range<Timestamp>) -> UtcOffsets {
     let start = jiff::Timestamp::from_millisecond(period.start.0 as i64).unwrap_or_default();
     let changes = zone
         .following(start)

@@ -214,6 +214,7 @@ impl<'a> Timetable<'a> {
             },
             callable_at: ready_at,
             is_certain: true,
+            is_advised: false,
         }
     }
 }

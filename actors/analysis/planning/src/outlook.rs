@@ -10,7 +10,7 @@ mod tests;
 
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::{InspectionNo, LaneId, Timestamp};
-use portcullis_domain::ledger::{OUTLOOK_MS, Workload, WorkloadContainer, WorkloadLane};
+use portcullis_domain::ledger::{LaneIntake, OUTLOOK_MS, Workload, WorkloadContainer, WorkloadLane};
 
 pub use self::rehearsal::{Rehearsal, RehearsalPlan};
 pub use self::remedy::{Remedy, RemedyKind};
@@ -50,7 +50,7 @@ pub struct Prospect {
     pub inspection: InspectionNo,
     /// The time and lane of its call-up, if that is within 24 hours.
     pub call_up: Option<(Timestamp, LaneId)>,
-    /// Its stated deadline, or else the end of the service standard.
+    /// Its stated deadline, or the end of the service standard if that comes first.
     pub deadline: Timestamp,
     /// Whether it misses that deadline within 24 hours, or already has.
     pub is_late: bool,
@@ -173,6 +173,11 @@ impl Outlook {
 /// Returns whether a container has begun to wait. One that pauses after a missed call-up has.
 pub fn waits_now(container: &WorkloadContainer, now: Timestamp) -> bool {
     container.waiting.ready_at <= now
+}
+
+/// Returns whether the scheduler decides when the terminal's containers come to a lane.
+pub(crate) fn has_scheduled_lane(workload: &Workload) -> bool {
+    workload.lanes.iter().any(|lane| lane.intake != LaneIntake::Unscheduled)
 }
 
 fn capacity_per_hour(lanes: &[WorkloadLane], at: Timestamp) -> u32 {

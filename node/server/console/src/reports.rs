@@ -84,7 +84,9 @@ async fn page(
     let rendered = match Box::pin(fetch(api, kind, &draft, now)).await {
         Ok(report) => match download(&report, name, draft.get("format")) {
             Ok(Some(file)) => return file,
-            Ok(None) => Ok(html! { (period::shift_links(kind, &report)) (download_links(name, &draft)) (html::body(&report, html::OutputTarget::Console)) }),
+            Ok(None) => Ok(
+                html! { (period::shift_links(kind, &report)) (download_links(name, &draft)) (html::body(&report, html::OutputTarget::Console)) },
+            ),
             Err(problem) => Err(problem),
         },
         Err(problem) => Err(problem),

@@ -47,20 +47,7 @@ fn agrees_with(stored: &UtcOffsets, zone: &TimeZone, now: Timestamp) -> bool {
 
 /// Returns the zone's offset at `from`, and its changes in the following `length_ms`.
 fn offsets_of(zone: &TimeZone, from: Timestamp, length_ms: u64) -> UtcOffsets {
-    let start = i64::try_from(from.0)
-        .ok()
-        .and_then(|ms| jiff::Timestamp::from_millisecond(ms).ok());
-    let start = start.unwrap_or(jiff::Timestamp::MAX);
-    let changes = zone.following(start).map(|change| {
-        let at = Timestamp(change.timestamp().as_millisecond().unsigned_abs());
-        (at, change.offset().seconds())
-    });
-    let changes = changes.take_while(|(at, _)| at.millis_since(from) < length_ms);
-    UtcOffsets(
-        std::iter::once((from, zone.to_offset(start).seconds()))
-            .chain(changes)
-            .collect(),
-    )
+    portcullis_config::utc_offsets(zone, &(from..from.plus_millis(length_ms)))
 }
 
 #[cfg(test)]

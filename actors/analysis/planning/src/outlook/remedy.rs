@@ -69,11 +69,24 @@ pub(super) fn try_remedies(workload: &Workload, runs: &[Run<'_>]) -> Vec<Remedy>
         )
     });
     remedies.truncate(REPORTED_MAX);
+    let missed = Estimate::of(runs.iter().map(|run| run.coming_misses().count() as u64));
     for remedy in &mut remedies {
         let others = runs[1..].iter().map(|run| saved(workload, remedy, run));
-        remedy.saved = Estimate::of(std::iter::once(remedy.saved.likely).chain(others));
+        let saved = Estimate::of(std::iter::once(remedy.saved.likely).chain(others));
+        remedy.saved = with_counting_noise(saved, missed.high);
     }
     remedies
+}
+
+/// Widens a count of passes by two standard deviations. Cycles vary by about a quarter, both those that are counted
+/// and those that the rate was measured from, which matters when there are few.
+fn with_counting_noise(count: Estimate, at_most: u64) -> Estimate {
+    let noise = (0.75 * libm::sqrt(count.likely as f64)).ceil() as u64;
+    Estimate {
+        low: count.low.saturating_sub(noise),
+        likely: count.likely,
+        high: at_most.min(count.high + noise),
+    }
 }
 
 impl Remedy {

@@ -7,7 +7,7 @@ use portcullis_domain::ledger::{CycleBasis, OUTLOOK_MS, Workload, WorkloadLane};
 use portcullis_domain::schedule::PlannerConfig;
 use portcullis_scans::noise::SeededRng;
 
-use super::Prospect;
+use super::{Prospect, has_scheduled_lane};
 use crate::arrivals::{Arrival, sample_duration_factor};
 use crate::dispatch::DispatchStrategy;
 use crate::lanes::{Conditions, LaneModel};
@@ -52,7 +52,7 @@ impl Pace {
     fn cycle_ms(self, lane: &WorkloadLane) -> u64 {
         let uncertainty_percent = match lane.basis {
             CycleBasis::Measured => 10,
-            CycleBasis::Provisional | CycleBasis::Configured => 25,
+            CycleBasis::Configured => 25,
         };
         let percent = match self {
             Self::Likely => 100,
@@ -193,10 +193,18 @@ impl<'a> Run<'a> {
         self.end
     }
 
+    /// The service standard applies only to a container that waits for the scheduler. Others wait for their trucks.
     fn deadline(&self, index: usize) -> Timestamp {
-        let container = &self.workload.containers[index].waiting;
-        let standard = container.ready_at.plus_millis(self.workload.service_standard_ms);
-        container.due_at.unwrap_or(standard)
+        let container = &self.workload.containers[index];
+        let standard = container
+            .waiting
+            .ready_at
+            .plus_millis(self.workload.service_standard_ms);
+        let standard = (has_scheduled_lane(self.workload) && !container.is_advised).then_some(standard);
+        match (container.waiting.due_at, standard) {
+            (Some(due_at), Some(standard)) if standard > self.workload.now => due_at.min(standard),
+            (due_at, standard) => due_at.or(standard).unwrap_or(Timestamp(u64::MAX)),
+        }
     }
 
     fn is_late(&self, index: usize) -> bool {

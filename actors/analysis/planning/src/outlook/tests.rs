@@ -62,6 +62,7 @@ fn container(no: u64, ready_minutes: i64, due_minutes: Option<i64>) -> WorkloadC
         },
         callable_at: at(ready_minutes),
         is_certain: true,
+        is_advised: false,
     }
 }
 

@@ -20,6 +20,8 @@ use crate::sensing::calendar::{CalendarChange, LaneCalendar, LanePeriod, UtcOffs
 
 const MINUTE_MS: u64 = 60_000;
 const DAY_MS: u64 = 24 * 60 * MINUTE_MS;
+/// A longer cycle, if it is also over three times the usual one, is a jam. Two absent trucks in a row take less.
+const JAM_MS: u64 = 15 * MINUTE_MS;
 const PERIODS_MAX: usize = 200;
 const PERIOD_DAYS_MAX: u64 = 400;
 const SERVICE_STANDARDS_MS: RangeInclusive<u64> = 30 * MINUTE_MS..=14 * DAY_MS;
@@ -259,6 +261,9 @@ impl Ledger {
         if ready_at > pace.freed_at || now.millis_since(pace.freed_at) > MINUTE_MS.max(u64::from(cycle_s) * 1000) {
             pace.meter.record_idle();
         } else if follows_pass {
+            if pace.meter.running_cycle_ms(now) > JAM_MS.max(u64::from(cycle_s) * 3_000) {
+                pace.meter.record_idle();
+            }
             pace.meter.record_busy_call_up(now);
         }
     }

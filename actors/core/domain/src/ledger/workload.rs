@@ -68,10 +68,8 @@ pub struct WorkloadLane {
 /// The source of a lane's cycle.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum CycleBasis {
-    /// The lane's definition.
+    /// The lane's definition, until enough cycles are measured.
     Configured,
-    /// The lane's first few cycles.
-    Provisional,
     /// Enough cycles to rely on.
     Measured,
 }
@@ -96,6 +94,8 @@ pub struct WorkloadContainer {
     pub callable_at: Timestamp,
     /// Whether it needs a lane. Otherwise it is not selected yet, and stands for those that will be.
     pub is_certain: bool,
+    /// Whether it was advised to a lane some time ago, and has not come.
+    pub is_advised: bool,
 }
 
 /// Picks containers that stand for those among the announced ones that will need a scan.
@@ -136,8 +136,9 @@ impl Ledger {
             if case.targeting.selection.is_some() && !is_undecided {
                 announced.entry(&case.terminal).or_default().count_selection(case);
             }
-            if let Some((lane, at)) = case.visit.lane_work.advised_lane {
-                *advised.entry(lane).or_default() += u64::from(now.millis_since(at) < QUEUE_HORIZON_MS);
+            let advice = case.visit.lane_work.advised_lane;
+            if let Some((lane, _)) = advice.filter(|(_, at)| now.millis_since(*at) < QUEUE_HORIZON_MS) {
+                *advised.entry(lane).or_default() += 1;
             } else if case.ready_at.millis_since(now) >= OUTLOOK_MS || !case.is_waiting() || case.is_exercise() {
                 continue;
             } else if is_undecided {
@@ -225,6 +226,7 @@ impl Ledger {
             waiting: self.waiting_container(case, policy),
             callable_at: case.ready_at,
             is_certain,
+            is_advised: case.visit.lane_work.advised_lane.is_some(),
         }
     }
 
@@ -236,7 +238,8 @@ impl Ledger {
         is_absent: IsAbsent<'_>,
     ) -> WorkloadLane {
         let id = lane.spec.id;
-        let cycle_s = self.lane_cycle_s(id).unwrap_or(lane.spec.usual_pass_s);
+        let measured_s = self.cycle_meter(id).and_then(CycleMeter::settled_mean_s);
+        let cycle_s = measured_s.unwrap_or(lane.spec.usual_pass_s);
         // On average, half of the current pass is over.
         let half_cycles =
             2 * (advised.unwrap_or(0) + u64::from(lane.next.is_some())) + u64::from(lane.current.is_some());
@@ -252,11 +255,7 @@ impl Ledger {
             },
             repaired: repaired.unwrap_or_default(),
             cycle_s,
-            basis: match self.lane_cycle_s(id) {
-                None => CycleBasis::Configured,
-                Some(_) if self.cycle_meter(id).is_some_and(CycleMeter::is_settled) => CycleBasis::Measured,
-                Some(_) => CycleBasis::Provisional,
-            },
+            basis: measured_s.map_or(CycleBasis::Configured, |_| CycleBasis::Measured),
             intake: match lane.spec.scheduled {
                 true if self.uses_lane_advice(lane) => LaneIntake::Advice,
                 true => LaneIntake::CallUps,
