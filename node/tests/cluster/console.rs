@@ -192,7 +192,7 @@ async fn an_open_case_stays_current_requests_are_rejected_and_supervisors_drill_
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "slow: browser"]
+#[ignore = "slow: demo"]
 async fn at_a_peak_with_faults_the_alarm_comes_first_and_the_remedy_saves_what_it_promised() {
     let Some(tools) = BrowserTools::find().await else {
         return;
