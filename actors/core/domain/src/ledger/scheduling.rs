@@ -16,7 +16,7 @@ use crate::screening::policy::Policy;
 use crate::screening::schedule::{CandidateLane, PlannerConfig, WaitingContainer, plan};
 use crate::sensing::calendar::LanePeriod;
 use crate::sensing::evidence::Modality;
-use crate::sensing::lane::Lane;
+use crate::sensing::lane::{DeviceKind, Lane};
 
 /// A lane that uses advice takes more containers until its queue would take this long to scan. Advice also stops
 /// counting towards the queue after this long, so that trucks that never arrive do not use up capacity.
@@ -94,6 +94,8 @@ impl Ledger {
             let closures = self.lane_closures(lane.lane, now..now.plus_millis(CALENDAR_HORIZON_MS));
             lane.closures = closures.iter().map(LanePeriod::range).collect();
         }
+        let working = Vec::from_iter(lanes.iter().map(|lane| (lane.lane, lane.can.clone())));
+        lanes.retain(|lane| !self.yields_to_complete_lane(lane.lane, &lane.can, &working));
         let config = PlannerConfig {
             service_standard_ms: self.service_standard_ms(terminal),
             ..PlannerConfig::default()
@@ -174,6 +176,33 @@ impl Ledger {
             }
         }
         commands
+    }
+
+    /// Returns the sensors of a live lane that are due but do not work. Its passes then need another scan or an officer.
+    pub(super) fn failed_due_sensors(&self, lane: LaneId, working: &[Modality]) -> Vec<Modality> {
+        let devices = self.lane(lane).into_iter().flat_map(|lane| &lane.spec.devices);
+        let failed = devices.filter_map(|device| match device.kind {
+            DeviceKind::Sensor(sensor) if !working.contains(&sensor) && self.is_device_due(&device.id) => Some(sensor),
+            _ => None,
+        });
+        failed.collect()
+    }
+
+    /// Returns whether a lane has lost a due sensor, and one of `lanes` that has lost none can do all of its work.
+    pub(super) fn yields_to_complete_lane(
+        &self,
+        lane: LaneId,
+        working: &[Modality],
+        lanes: &[(LaneId, Vec<Modality>)],
+    ) -> bool {
+        let can_replace = |(other, can): &(LaneId, Vec<Modality>)| {
+            working.iter().all(|sensor| can.contains(sensor))
+                && !self.is_observe_only(*other)
+                && !self.is_trial_lane(*other)
+                && self.lane(*other).is_some_and(|other| !self.uses_lane_advice(other))
+                && self.failed_due_sensors(*other, can).is_empty()
+        };
+        !self.failed_due_sensors(lane, working).is_empty() && lanes.iter().any(can_replace)
     }
 
     pub(super) fn waiting_container(&self, case: &Inspection, policy: &Policy) -> WaitingContainer {

@@ -187,25 +187,35 @@ impl Ledger {
         let Some((_, policy)) = self.policy() else {
             return BTreeMap::new();
         };
-        let (mut obstacles, mut queued_needs) = (BTreeMap::new(), None);
+        let mut obstacles = BTreeMap::new();
+        let mut calling: BTreeMap<&TerminalId, Vec<(LaneId, Vec<Modality>)>> = BTreeMap::new();
         for (id, lane) in self.lanes().filter(|(_, lane)| lane.open && lane.spec.scheduled) {
             if let Some(obstacle) = self.call_up_obstacle(lane, is_absent) {
                 obstacles.insert(id, obstacle);
-                continue;
+            } else {
+                let working = self.working_sensors(lane, now, is_absent);
+                calling.entry(&lane.spec.terminal).or_default().push((id, working));
             }
-            let working = self.working_sensors(lane, now, is_absent);
-            let mut missing = self.sensors_when_repaired(lane, policy);
-            missing.retain(|sensor| !working.contains(sensor) && self.policy_requires_sensor(*sensor));
-            if missing.is_empty() {
-                continue;
-            }
-            let has_work = |(terminal, needs): &(&TerminalId, Vec<Modality>)| {
-                **terminal == lane.spec.terminal && needs.iter().all(|need| working.contains(need))
-            };
-            let queued_needs = queued_needs.get_or_insert_with(|| self.queued_needs(policy));
-            if !queued_needs.iter().any(has_work) {
+        }
+        let mut queued_needs = None;
+        for (terminal, lanes) in &calling {
+            for (id, working) in lanes {
+                let mut missing = self
+                    .lane(*id)
+                    .map_or(Vec::new(), |lane| self.sensors_when_repaired(lane, policy));
+                missing.retain(|sensor| !working.contains(sensor) && self.policy_requires_sensor(*sensor));
+                let has_work = |(at, needs): &(&TerminalId, Vec<Modality>)| {
+                    at == terminal && needs.iter().all(|need| working.contains(need))
+                };
+                if self.yields_to_complete_lane(*id, working, lanes) {
+                    missing = self.failed_due_sensors(*id, working);
+                } else if missing.is_empty()
+                    || (queued_needs.get_or_insert_with(|| self.queued_needs(policy)).iter()).any(has_work)
+                {
+                    continue;
+                }
                 let sensors = Vec::from_iter(missing.iter().map(ToString::to_string)).join(", ");
-                obstacles.insert(id, detail!("lane-lacks-sensors", lane = id, sensors));
+                obstacles.insert(*id, detail!("lane-lacks-sensors", lane = *id, sensors));
             }
         }
         obstacles

@@ -3,12 +3,12 @@
 use portcullis_domain::calendar::{CalendarChange, LaneCalendar, LanePeriod, UtcOffsets, WeeklyHours};
 use portcullis_domain::command::{ActorBody, ClusterCommand, ExternalBody, PlanningCommand, PlanningStep};
 use portcullis_domain::evidence::Modality;
-use portcullis_domain::id::{DeviceId, LaneId, Timestamp};
+use portcullis_domain::id::{DeviceId, Epoch, LaneId, Timestamp};
 use portcullis_domain::inspection::Stage;
 use portcullis_domain::lane::DeviceKind;
 use portcullis_domain::outcome::RefusalReason::{InvalidArgument, VersionNotActive};
 use portcullis_domain::placement::ActorKey;
-use portcullis_domain::schedule::CallUpWindow;
+use portcullis_domain::schedule::{CallUpWindow, CandidateLane};
 use portcullis_domain::version::Version;
 use portcullis_driver::build;
 use proptest::prelude::*;
@@ -232,6 +232,48 @@ fn workload_has_the_queue_and_names_a_lane_that_lacks_a_required_sensor() {
     assert_eq!(obstacle(&|_, _| false), None);
     assert!(obstacle(&|_, device| *device == x_ray).unwrap().contains("radiography"));
     assert!(obstacle(&|_, _| true).unwrap().contains("connected"));
+}
+
+#[test]
+fn lane_without_a_due_sensor_leaves_its_work_to_a_complete_lane_if_there_is_one() {
+    let (mut port, spare) = (port(), LaneId(3));
+    let sensors = [Modality::Radiation, Modality::Radiography, Modality::Trace];
+    let definition = ExternalBody::DefineLane(build::lane(spare, "north", &sensors));
+    port.external("olga", definition).unwrap();
+    for place in build::placements([ActorKey::Lane(spare)]) {
+        _ = port.cluster(place);
+    }
+    let cases = CONTAINERS.map(|container| {
+        port.announce(container, "BR");
+        port.case(container)
+    });
+    let now = port.ledger.now();
+    let called_to = |lanes: &[LaneId]| {
+        let candidates = lanes.iter().map(|lane| CandidateLane {
+            lane: *lane,
+            epoch: Epoch(1),
+            can: sensors[..2].to_vec(),
+            free_at: now,
+            pass_s: 60,
+            slot_free: true,
+            closures: Vec::new(),
+        });
+        let waiting = cases.each_ref().map(AsRef::as_ref);
+        let commands = port
+            .ledger
+            .plan_lanes(&cases[0].terminal, &waiting, candidates.collect(), now);
+        Vec::from_iter(commands.into_iter().filter_map(|command| match command {
+            ActorBody::Assign { lane, .. } => Some(lane),
+            _ => None,
+        }))
+    };
+    assert_eq!(
+        (called_to(&[LANE, spare]), called_to(&[spare])),
+        (vec![LANE], vec![spare])
+    );
+    let trace = build::device_id(spare, DeviceKind::Sensor(Modality::Trace));
+    let obstacles = port.ledger.lane_obstacles(now, &|_, device| *device == trace);
+    assert!(obstacles[&spare].to_string().contains("(trace)"));
 }
 
 #[test]
