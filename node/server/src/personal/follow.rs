@@ -101,6 +101,8 @@ impl Consumer for LogApplier {
                     // Records are linked to inspections only from the cluster version that introduced the store.
                     cursor.linking = *version >= Rule::PersonalDataIsErasable.since().number();
                 }
+                // Only the ledger refers to a first ruling's reason, so the store does not count it as missing.
+                Event::RulingSealed { .. } => shared.record_missing.notify_one(),
                 event if cursor.linking => {
                     changes.extend(store_changes_for(event).into_iter().map(|change| (leaf.at, change)))
                 }
@@ -335,10 +337,10 @@ pub(crate) fn store_changes_for(event: &Event) -> Vec<Change> {
 }
 
 /// Links a sealed reason to its event's inspection, like a note. Any other reason expires by its own age, and that of a
-/// legal hold only after the hold.
+/// legal hold only after the hold. If it concerns a container, it is also protected as long as that visit's records are.
 fn reason_changes(event: &Event, id: Digest) -> Vec<Change> {
     let subjects = event.subjects();
-    if let (Some(&no), Some(container)) = (subjects.inspections.first(), subjects.equipment) {
+    if let (Some(&no), Some(container)) = (subjects.inspections.first(), &subjects.equipment) {
         let (container, exercise) = (container.to_string(), false);
         return vec![
             Change::Visit {
@@ -356,7 +358,11 @@ fn reason_changes(event: &Event, id: Digest) -> Vec<Change> {
         ),
         _ => (format!("reason/{id}"), None),
     };
-    vec![Change::Standing { id, owner, until }]
+    let link = match event {
+        Event::LegalHoldSet { inspection, .. } => Some(Change::Linked(*inspection, id)),
+        _ => (subjects.equipment).map(|container| Change::LinkedToLatestVisit(container.to_string(), id)),
+    };
+    Vec::from_iter(std::iter::once(Change::Standing { id, owner, until }).chain(link))
 }
 
 /// Returns the owner key for the note of a stop, which is another agency's hold or a hold on a bill of lading. The key
@@ -499,8 +505,36 @@ mod tests {
                 held,
                 reason,
             });
-            assert_eq!(changes, [Change::Standing { id, owner, until }]);
+            assert_eq!(
+                changes,
+                [Change::Standing { id, owner, until }, Change::Linked(inspection, id)]
+            );
         }
+    }
+
+    #[test]
+    fn reason_of_an_alarm_belongs_to_its_containers_visit() {
+        let note = portcullis_personal::Record::new(portcullis_personal::Kind::Note, [1; 16], b"Tolvane admitted it");
+        let (no, container) = (InspectionNo(4), "MSKU1234565");
+        let visit = Change::Visit {
+            no,
+            container: container.to_owned(),
+            exercise: false,
+        };
+        let acknowledged = store_changes_for(&Event::AlarmAcknowledged {
+            alarm: format!("radiation:{container}").parse().unwrap(),
+            reason: portcullis_domain::sealed_reason::reference(note.id()),
+        });
+        let changes = std::iter::once(visit).chain(acknowledged);
+        let changes = Vec::from_iter(changes.map(|change| (Timestamp(1_000), change)));
+        let mut store = Store::in_memory([0; 32]).unwrap();
+        store.put([&note]).unwrap();
+        store.apply(&changes, store.cursor().unwrap()).unwrap();
+        let found = store.records_about("Tolvane").unwrap();
+        assert_eq!(
+            Vec::from_iter(found.into_iter().flat_map(|record| record.inspections)),
+            [no]
+        );
     }
 
     #[test]

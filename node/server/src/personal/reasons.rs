@@ -19,7 +19,7 @@ use super::{ERASED_TEXT, PersonalData, UNAVAILABLE_TEXT, WITHHELD_PLACEHOLDER};
 
 /// Starts the salt of a reason's note. Any caller can type a reference, and must not get other records with it.
 const SALT_TAG: &[u8] = b"rsn1";
-/// After this time, a response is sent without its reasons.
+/// After this time, a response is sent without the reasons that this node lacks.
 const READ_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Replaces a reason with its reference, and returns the note to store. Leaves an invalid reason for the ledger to refuse.
@@ -85,7 +85,13 @@ impl PersonalData {
     async fn read_reasons(&self, ids: Vec<Digest>) -> BTreeMap<Digest, String> {
         let records = match timeout(READ_TIMEOUT, Box::pin(self.get_records(ids.clone()))).await {
             Ok(Ok((records, _))) => records,
-            _ => vec![Lookup::Missing; ids.len()],
+            // A slow peer must not hide the reasons that this node has.
+            _ => {
+                let wanted = ids.clone();
+                let local = self.look_up(move |store| wanted.into_iter().map(|id| store.get(id)).collect());
+                let local = timeout(READ_TIMEOUT, local).await.ok().and_then(Result::ok);
+                local.unwrap_or_else(|| vec![Lookup::Missing; ids.len()])
+            }
         };
         let text_to_show = |id, record| match record {
             Lookup::Found(record) => reason_text(&record),

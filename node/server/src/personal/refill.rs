@@ -89,6 +89,7 @@ impl PersonalData {
 
     /// Requests every missing record from the other members.
     pub(super) async fn refill(&self) -> Result<RefillResult, Error> {
+        let missing_reasons = self.refill_pending_reasons().await?;
         let (replica, mut after_position, mut lost) = (&self.0.replica, 0, Some(0));
         let (mut next_count_at, lost_before, mut recovered) = (Instant::now(), self.missing_counts().lost, false);
         loop {
@@ -103,7 +104,7 @@ impl PersonalData {
                     lost = Some(0);
                 }
                 return Ok(RefillResult {
-                    missing,
+                    missing: missing + missing_reasons,
                     lost: lost.map(|lost: u64| lost.min(missing)),
                 });
             };
@@ -144,6 +145,32 @@ impl PersonalData {
                     .await?;
             }
         }
+    }
+
+    /// Fetches the reasons of first rulings, to which only the ledger refers. Returns how many are still absent.
+    async fn refill_pending_reasons(&self) -> Result<u64, Error> {
+        let pending = Vec::from_iter(self.0.consensus.view().ledger.pending_reason_records());
+        if pending.is_empty() {
+            return Ok(0);
+        }
+        let absent = self
+            .0
+            .replica
+            .with_store(move |store| store.absent_among(&pending))
+            .await?;
+        if absent.is_empty() {
+            return Ok(0);
+        }
+        let (fetched, _) = self.0.peers.fetch(&absent, usize::MAX).await;
+        let records = Vec::from_iter(fetched.into_values().filter_map(|found| match found {
+            Lookup::Found(record) => Some(Arc::new(record)),
+            _ => None,
+        }));
+        let still_absent = absent.len().saturating_sub(records.len());
+        if !records.is_empty() {
+            self.0.replica.put(records).await?;
+        }
+        Ok(still_absent as u64)
     }
 
     async fn count_missing(&self) -> Result<u64, Error> {

@@ -54,7 +54,7 @@ impl ExaminationService for GrpcServices {
             channel,
             reason: request.reason,
         };
-        let applied = Some(encode_applied_with_warning(&change.commit(command).await?, warning));
+        let applied = Some(change.commit_with_warning(command, warning).await?);
         Ok(Response::new(pb::ReferInspectionResponse { applied }))
     }
 
@@ -107,7 +107,7 @@ impl ExaminationService for GrpcServices {
             correction,
             closed: change.closed_summary(),
         };
-        let applied = Some(encode_applied_with_warning(&change.commit(command).await?, warning));
+        let applied = Some(change.commit_with_warning(command, warning).await?);
         Ok(Response::new(pb::RecordExaminationResponse { applied }))
     }
 
@@ -362,5 +362,16 @@ impl<'a> CaseUpdate<'a> {
     async fn commit(self, command: TargetingCommand) -> Result<Applied, Status> {
         let command = self.context.command(ExternalBody::Targeting(command));
         self.core.write(command, &self.rpc).await
+    }
+
+    /// Commits a command with a reason. A `warning` about its text comes before one that the text is not stored yet.
+    async fn commit_with_warning(
+        self,
+        command: TargetingCommand,
+        warning: Option<pb::WriteWarning>,
+    ) -> Result<pb::Applied, Status> {
+        let command = self.context.command(ExternalBody::Targeting(command));
+        let (applied, not_stored) = self.core.write_with_warning(command, &self.rpc).await?;
+        Ok(encode_applied_with_warning(&applied, warning.or(not_stored)))
     }
 }

@@ -187,11 +187,11 @@ impl PrivacyService for GrpcServices {
             held: request.held,
             reason,
         };
-        let applied = core
-            .write(context.command(ExternalBody::Targeting(command)), &rpc)
+        let (applied, not_stored) = core
+            .write_with_warning(context.command(ExternalBody::Targeting(command)), &rpc)
             .await?;
         Ok(Response::new(pb::SetLegalHoldResponse {
-            applied: Some(encode_applied_with_warning(&applied, warning)),
+            applied: Some(encode_applied_with_warning(&applied, warning.or(not_stored))),
         }))
     }
 

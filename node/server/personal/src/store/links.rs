@@ -68,6 +68,8 @@ pub enum Change {
     },
     /// A record belongs to an inspection.
     Linked(InspectionNo, Digest),
+    /// A record belongs to the latest visit of this container, if it has one. That visit is kept no longer for it.
+    LinkedToLatestVisit(String, Digest),
     /// Two linked records belong together, such as the identification number and the name of one party.
     Paired(Digest, Digest),
     /// A record belongs to an owner other than an inspection, such as a watch list, a rule or a hold. It supersedes
@@ -215,9 +217,17 @@ fn apply_to_visits(sql: &mut Statements<'_>, changes: &[(Timestamp, Change)]) ->
 /// Applies the changes that link records to inspections and to each other.
 fn link(sql: &mut Statements<'_>, changes: &[(Timestamp, Change)]) -> Result<(), Error> {
     let (mut links, mut pairs, mut owned) = (Vec::new(), Vec::new(), Vec::new());
-    for (_, change) in changes {
+    for (at, change) in changes {
         match change {
             Change::Linked(no, id) => links.push((*id, saturating_i64(no.0))),
+            Change::LinkedToLatestVisit(container, id) => {
+                let latest = "SELECT inspection FROM visit WHERE container = ? AND first_ms <= ?
+                    ORDER BY inspection DESC LIMIT 1";
+                let visit = sql.first(latest, params![container, saturating_i64(at.0)], |row| {
+                    row.get::<_, i64>(0)
+                })?;
+                links.extend(visit.map(|no| (*id, no)));
+            }
             Change::Paired(one, other) => pairs.extend([(*one, *other), (*other, *one)]),
             Change::Standing { id, .. } => owned.push(*id),
             _ => {}
