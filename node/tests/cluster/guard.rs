@@ -122,7 +122,6 @@ async fn assert_console_is_limited(port: &TestSeaport) {
         "/language 303",
         "/live/frame 200",
         "/live/gate 422",
-        "/reports 303",
     ];
     assert_eq!(allowed, expected);
 }

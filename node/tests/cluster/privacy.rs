@@ -177,7 +177,7 @@ async fn erasure_reaches_every_node_despite_downtime_and_proofs_still_verify() {
             .map(|record| record["text"].as_str().unwrap()),
     );
     assert!(
-        texts.len() == 8 && texts.contains(&&*tip) && texts.contains(&TRADER_ID),
+        texts.len() == 9 && texts.contains(&&*tip) && texts.contains(&TRADER_ID),
         "{export}"
     );
     let access_log = port.access_log("person-ana", &[]).await.to_string();
@@ -216,7 +216,7 @@ async fn erasure_reaches_every_node_despite_downtime_and_proofs_still_verify() {
     let unforced = unforced.json();
     assert_eq!(
         (&unforced["spared"], &unforced["spared_open"], &unforced["kept"]),
-        (&counts(2, 1), &open_inspections, &counts(2, 1)),
+        (&counts(2, 1), &open_inspections, &counts(2, 2)),
         "{unforced}"
     );
     assert!(unforced["next_step"].as_str().unwrap().contains("--force"));
@@ -231,7 +231,7 @@ async fn erasure_reaches_every_node_despite_downtime_and_proofs_still_verify() {
     assert_eq!(partial_erasure["forced"], open_inspections, "{partial_erasure}");
     assert_eq!(
         (&partial_erasure["erased"], &partial_erasure["kept"]),
-        (&counts(2, 1), &counts(2, 1)),
+        (&counts(2, 1), &counts(2, 2)),
         "{partial_erasure}"
     );
     assert_eq!(
@@ -245,7 +245,8 @@ async fn erasure_reaches_every_node_despite_downtime_and_proofs_still_verify() {
     .await
     .ok_json();
     let final_erasure = force_erase(&port).await;
-    assert_eq!(final_erasure["erased"], counts(2, 1), "{final_erasure}");
+    // The notes are the reasons for the withdrawal, the legal hold and its lifting.
+    assert_eq!(final_erasure["erased"], counts(2, 3), "{final_erasure}");
     assert!(
         final_erasure["unconfirmed_nodes"]
             .as_array()

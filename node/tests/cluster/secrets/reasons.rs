@@ -142,6 +142,11 @@ async fn a_name_in_reasons_is_shown_until_its_erasure_and_is_then_nowhere() {
         assert_eq!(find(&markers, &read(&office, place)).len(), 1, "{place}");
     }
 
+    // A legal hold protects its own reason until it is lifted.
+    erase(&office, &name()).await;
+    shown(&office, BEN, events, &[reason("legal")]).await;
+    let lift = format!("privacy hold {DECLARED} --lift --reason over");
+    office.run(BEN, &lift).await;
     erase(&office, &name()).await;
     for line in [show.as_str(), events] {
         let output = shown(&office, BEN, line, &["(erased)".to_owned()]).await;
