@@ -490,6 +490,11 @@ def choose_columns_and_read_the_original(office: Office) -> None:
 
 
 def add_nodes_and_run_a_drill(office: Office) -> None:
+    # A drill refuses to start while an alarm is open. The key's ends with its confirmation, the other with a second node.
+    for alarm in ("backup:key:1", "backup:device:1"):
+        office.site.run("alarm", "ack", alarm, "--reason", "being resolved")
+    (office.site.folder / "recovery.txt").write_text(f"{office.site.summary['recovery_key']}\n")
+    office.site.run("cluster", "backup-key", "--config", "site/config/node.toml", "--recovery-key", "recovery.txt")
     with office.site.added_node(2), office.site.added_node(3):
         office.site.run("drill", "run", "leader-lost", "--to", "reports")
         office.senior.checks_criteria({"drill": "manual"})
