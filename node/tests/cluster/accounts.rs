@@ -20,9 +20,6 @@ use crate::tls_cluster::{TestSeaport, assert_denied, run};
 const PASSWORD: &str = "gulls over the quay";
 const NEW_PASSWORD: &str = "cranes in the fog";
 const ADMINISTRATOR: &str = "person-ana";
-/// A node's own identity. Whoever holds a node's private key is called root, and can confirm an account when no officer
-/// can.
-const ROOT: &str = "node-1";
 const DISPUTED_CONTAINER: &str = "TGHU1234567";
 
 /// A script that prints every row of a Parquet export, whose compressed files cannot be searched directly.
@@ -84,6 +81,12 @@ impl Office {
             .await
             .ok_json();
         office
+    }
+
+    /// The identity of the console's node, which is also the only member after a restore. Whoever holds a member's
+    /// private key is called root, and can confirm an account when no officer can.
+    fn root(&self) -> String {
+        format!("node-{}", self.console_node + 1)
     }
 
     async fn kill_leader(&mut self) {
@@ -450,14 +453,19 @@ async fn restore_and_confirm_with_two_officers(office: &mut Office, eva: &Creden
     let confirm = format!("recovery confirm --reason checked --accept {}", entries.join(","));
     office.run_as("eva", &confirm).await.ok_json();
     assert!(office.run_as("kim", &confirm).await.stderr.contains("OWN_RULING"));
-    office.run_as(ROOT, "user confirm kim --reason seen").await.ok_json();
+    office
+        .run_as(&office.root(), "user confirm kim --reason seen")
+        .await
+        .ok_json();
     assert_denied(
-        &office.run_as(ROOT, "alarm ack recovery:frozen --reason seen").await,
+        &office
+            .run_as(&office.root(), "alarm ack recovery:frozen --reason seen")
+            .await,
         "NOT_PERMITTED",
     );
     assert_eq!(office.run_as("kim", &confirm).await.ok_json()["frozen"], false);
     office
-        .run_as(ROOT, "alarm ack account:kim --reason seen")
+        .run_as(&office.root(), "alarm ack account:kim --reason seen")
         .await
         .ok_json();
     office.create_dispute("TEST0000001").await;
@@ -474,8 +482,8 @@ async fn assert_takeovers_fail_after_restore(
     }
     office.assert_admin_accounts_count_as_one("TEST0000002").await;
 
-    assert_denied(&office.run_as(ROOT, "user reset kim").await, "NOT_PERMITTED");
-    office.enrol(ROOT, "user reset it2").await;
+    assert_denied(&office.run_as(&office.root(), "user reset kim").await, "NOT_PERMITTED");
+    office.enrol(&office.root(), "user reset it2").await;
     for name in ["eva", "kim"] {
         office
             .run_as("it2", &format!("user remove {name} --reason left"))
@@ -583,7 +591,10 @@ async fn resetting_or_replacing_an_officer_gives_no_second_approval_after_a_fail
 
     office.assert_cannot_confirm("eva", "kim").await;
     assert!(!office.can_lift_hold("eva", "kim", "CSQU3054383").await);
-    office.run_as(ROOT, "user confirm kim --reason seen").await.ok_json();
+    office
+        .run_as(&office.root(), "user confirm kim --reason seen")
+        .await
+        .ok_json();
     assert!(office.can_lift_hold("eva", "kim", "MSKU1234565").await);
 
     for name in ["eva", "kim"] {
