@@ -100,7 +100,7 @@ struct DecisionArgs {
     /// Inspection number, or container ID.
     #[arg(value_name = "ID|CONTAINER")]
     target: String,
-    /// Reason, recorded in the log.
+    /// Reason, kept as an erasable note.
     #[arg(long)]
     reason: String,
     /// Emergency: decide without a second officer; see `inspection adjudicate --help`. Raises an alarm.

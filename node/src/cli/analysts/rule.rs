@@ -59,7 +59,7 @@ Example:
     Retire {
         /// The rule's name, or its number such as rule-7.
         rule: String,
-        /// Reason, recorded in the log.
+        /// Reason, kept as an erasable note.
         #[arg(long)]
         reason: String,
         /// Request options.

@@ -90,7 +90,7 @@ Example:
         /// Lift the legal hold.
         #[arg(long)]
         lift: bool,
-        /// Reason, recorded in the log.
+        /// Reason, kept as an erasable note.
         #[arg(long)]
         reason: String,
         /// Request options.

@@ -37,7 +37,7 @@ struct RespondArgs {
     /// Request ID from `approvals ls`, or a container, bill or case with exactly one request. Use `recovery` for the
     /// first officer's confirmation of a recovery.
     request: String,
-    /// Reason, recorded in the log.
+    /// Reason, kept as an erasable note.
     #[arg(long, value_name = "TEXT")]
     reason: String,
     #[command(flatten)]

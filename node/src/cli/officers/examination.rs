@@ -36,7 +36,7 @@ Example:
         /// Refer it for a scan instead of an examination. If it has been scanned, this orders a rescan.
         #[arg(long)]
         scan: bool,
-        /// Reason for the referral, recorded in the log.
+        /// Reason for the referral, kept as an erasable note.
         #[arg(long, value_name = "TEXT")]
         reason: String,
         /// Request options; the principal is the officer.
@@ -73,7 +73,7 @@ Example:
         /// The inspection.
         #[command(flatten)]
         target: TargetArg,
-        /// Reason for the reversal, recorded in the log.
+        /// Reason for the reversal, kept as an erasable note.
         #[arg(long, value_name = "TEXT")]
         reason: String,
         /// Request options; the principal is the officer.

@@ -97,7 +97,7 @@ Examples:
         target: String,
         /// Decision.
         ruling: Ruling,
-        /// Reason, recorded in the log. A standard reason that contradicts the decision or a recorded find is rejected.
+        /// Reason, as an erasable note. A standard reason that contradicts the decision or a recorded find is rejected.
         #[arg(long)]
         reason: String,
         /// Emergency: decide without a second officer, overriding a watch-list hit or a missing manifest. Raises an
@@ -143,7 +143,7 @@ Example:
         /// Inspection number, or container ID.
         #[arg(value_name = "ID|CONTAINER")]
         target: String,
-        /// Order that authorizes the removal, recorded in the log.
+        /// Order that authorizes the removal, kept as an erasable note.
         #[arg(long)]
         reason: String,
         /// Request options; the principal is the officer.
@@ -160,7 +160,7 @@ Examples:
     Withdraw {
         /// Container ID.
         container: String,
-        /// Reason, recorded in the log.
+        /// Reason, kept as an erasable note.
         #[arg(long)]
         reason: String,
         /// Request options.

@@ -51,7 +51,7 @@ Example:
         /// The permit also covers the return trip.
         #[arg(long = "return")]
         returns: bool,
-        /// Reason, recorded in the log.
+        /// Reason, kept as an erasable note.
         #[arg(long, value_name = "TEXT")]
         reason: String,
         /// Request options; the principal is the officer.
@@ -63,7 +63,7 @@ Example:
         /// The inspection.
         #[command(flatten)]
         target: TargetArg,
-        /// Reason, recorded in the log.
+        /// Reason, kept as an erasable note.
         #[arg(long, value_name = "TEXT")]
         reason: String,
         /// Request options; the principal is the officer.
@@ -81,7 +81,7 @@ Example:
         /// The inspection that the exit ended.
         #[command(flatten)]
         target: TargetArg,
-        /// Reason, recorded in the log.
+        /// Reason, kept as an erasable note.
         #[arg(long, value_name = "TEXT")]
         reason: String,
         /// Request options; the principal is the officer.
@@ -99,7 +99,7 @@ Example:
         /// The inspection.
         #[command(flatten)]
         target: TargetArg,
-        /// Reason, recorded in the log.
+        /// Reason, kept as an erasable note.
         #[arg(long, value_name = "TEXT")]
         reason: String,
         /// Request options; the principal is the officer.

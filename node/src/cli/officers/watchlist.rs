@@ -46,7 +46,7 @@ Example:
     Remove {
         /// Name of the list.
         name: String,
-        /// Reason, recorded in the log.
+        /// Reason, kept as an erasable note.
         #[arg(long)]
         reason: String,
         /// Request options.

@@ -72,7 +72,7 @@ enum Command {
 
 #[derive(Debug, Clone, Args)]
 struct Signature {
-    /// Reason, recorded in the log.
+    /// Reason, kept as an erasable note.
     #[arg(long, value_name = "TEXT")]
     reason: String,
     #[command(flatten)]

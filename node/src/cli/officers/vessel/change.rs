@@ -21,7 +21,7 @@ pub struct CallChangeArgs {
     /// Terminal where the vessel was expected, if it calls at several.
     #[arg(long)]
     terminal: Option<String>,
-    /// Reason, recorded in the log.
+    /// Reason, kept as an erasable note.
     #[arg(long, value_name = "TEXT")]
     reason: String,
     /// Request options.
