@@ -310,8 +310,13 @@ impl Ledger {
     }
 
     /// Returns a lane's own sensors, and those without which it is of no use: the passive ones if the policy has any, and
-    /// otherwise those that all laden cargo needs.
+    /// otherwise those that all laden cargo needs. A lane that is built for rescans needs only its own.
     fn sensors_when_repaired(&self, lane: &Lane, policy: &Policy) -> Vec<Modality> {
+        let own = BTreeSet::from_iter(self.sensors_of(lane));
+        let has = |modality| own.contains(&policy.sensor_for(modality));
+        if (policy.look_again).is_some_and(|rescan| has(rescan.with) && !has(rescan.makes_up_for)) {
+            return Vec::from_iter(own);
+        }
         let mut least = Vec::from_iter(policy.selection.iter().flat_map(|selection| &selection.passive));
         if least.is_empty() {
             let required = policy.required.iter();
@@ -319,7 +324,7 @@ impl Ledger {
             least.extend(general.map(|entry| &entry.modality));
         }
         let least = least.into_iter().map(|modality| policy.sensor_for(*modality));
-        let sensors = least.filter(|sensor| sensor.is_measured()).chain(self.sensors_of(lane));
+        let sensors = least.filter(|sensor| sensor.is_measured()).chain(own);
         Vec::from_iter(BTreeSet::from_iter(sensors))
     }
 

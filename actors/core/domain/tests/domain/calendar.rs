@@ -8,6 +8,8 @@ use portcullis_domain::inspection::Stage;
 use portcullis_domain::lane::DeviceKind;
 use portcullis_domain::outcome::RefusalReason::{InvalidArgument, VersionNotActive};
 use portcullis_domain::placement::ActorKey;
+use portcullis_domain::policy::Policy;
+use portcullis_domain::rescan::RescanPolicy;
 use portcullis_domain::schedule::{CallUpWindow, CandidateLane};
 use portcullis_domain::version::Version;
 use portcullis_driver::build;
@@ -274,6 +276,32 @@ fn lane_without_a_due_sensor_leaves_its_work_to_a_complete_lane_if_there_is_one(
     let trace = build::device_id(spare, DeviceKind::Sensor(Modality::Trace));
     let obstacles = port.ledger.lane_obstacles(now, &|_, device| *device == trace);
     assert!(obstacles[&spare].to_string().contains("(trace)"));
+}
+
+#[test]
+fn lane_that_is_built_for_rescans_lacks_no_sensor() {
+    let (mut port, rescans) = (port(), LaneId(3));
+    let definition = ExternalBody::DefineLane(build::lane(rescans, "north", &[Modality::RadiographyAbove]));
+    port.external("olga", definition).unwrap();
+    for place in build::placements([ActorKey::Lane(rescans)]) {
+        _ = port.cluster(place);
+    }
+    let is_unable = |port: &Port| {
+        let obstacles = port.ledger.lane_obstacles(port.ledger.now(), &|_, _| false);
+        obstacles.contains_key(&rescans)
+    };
+    assert!(is_unable(&port));
+
+    let mut policy = Policy::clone(port.ledger.policy().unwrap().1);
+    policy.look_again = Some(RescanPolicy {
+        with: Modality::RadiographyAbove,
+        from: -20_000,
+        lowers: 0,
+        makes_up_for: Modality::Radiography,
+        wait_s: 600,
+    });
+    port.activate_policy(policy).unwrap();
+    assert!(!is_unable(&port));
 }
 
 #[test]
