@@ -82,6 +82,7 @@ pub(crate) fn run_with_events(events: Vec<Event>) -> Evidence {
             at: Timestamp(START_MS + 1_000_000),
             actor: Actor::Cluster,
             event,
+            salt: None,
         };
         for log in run.logs.values_mut() {
             log.push(leaf.bytes());

@@ -226,6 +226,7 @@ mod tests {
             at: Timestamp(minute * MINUTE_MS),
             actor: Actor::Cluster,
             event,
+            salt: None,
         };
         stats.lock().record(&leaf);
     }

@@ -210,6 +210,7 @@ mod tests {
             at: Timestamp(1),
             actor: Actor::Cluster,
             event,
+            salt: None,
         })
         .into()
     }

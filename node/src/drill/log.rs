@@ -177,6 +177,7 @@ impl LogReader {
                         note: hash,
                     },
                 },
+                salt: None,
             };
             self.audit.check_entry(self.next_entry(), &leaf);
         }
@@ -328,6 +329,7 @@ mod tests {
                 at: Timestamp(0),
                 actor: Actor::Cluster,
                 event: Event::DrillMarked { mark },
+                salt: None,
             };
             log.ingest(&leaf.bytes()).unwrap();
         }
@@ -383,6 +385,7 @@ mod tests {
                     inspection: InspectionNo(50),
                     equipment: selected.equipment_id.parse().unwrap(),
                 },
+                salt: None,
             };
             log.ingest(&departed.bytes()).unwrap();
             let mut breaches = log.audit.violations().iter();

@@ -31,6 +31,7 @@ fn leaf(number: u64, event: Event) -> Leaf {
             principal: "ana".parse().unwrap(),
         },
         event,
+        salt: None,
     }
 }
 

@@ -264,6 +264,7 @@ mod tests {
                     at: Timestamp(99),
                     actor: Actor::Cluster,
                     event,
+                    salt: None,
                 };
                 source.events.push((EntryNo(no), leaf));
             }

@@ -334,6 +334,7 @@ mod tests {
             at: Timestamp(1_000),
             actor: samples::actors().remove(0),
             event,
+            salt: None,
         };
         let encoded = encode_entry(audience, EntryNo(3), &leaf.bytes(), &leaf);
         if audience == Audience::Logistics {

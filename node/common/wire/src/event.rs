@@ -177,6 +177,7 @@ mod tests {
             at: Timestamp(1_000),
             actor: Actor::Cluster,
             event,
+            salt: None,
         }
     }
 

@@ -294,6 +294,7 @@ mod tests {
             at: Timestamp(1_772_366_400_000),
             actor: Actor::Cluster,
             event: Event::LaneOpened { lane: LaneId(3) },
+            salt: None,
         };
         let bytes = leaf.bytes();
         v1::GetEntryResponse {

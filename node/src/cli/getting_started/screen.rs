@@ -210,6 +210,7 @@ fn as_visit(input: &ScreeningInput, findings: Vec<Finding>, screened: &Screening
             announcement,
             findings,
         },
+        salt: None,
     };
     let mut visit = open_inspection(entry, leaf)?;
     (visit.stage, visit.passes, visit.pass_complete) = (Stage::Observed, PassNo(1), true);

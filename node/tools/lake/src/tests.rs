@@ -71,6 +71,7 @@ impl TestLog {
                 principal: SECRET.parse().unwrap(),
             },
             event,
+            salt: None,
         };
         self.leaves.push(leaf.bytes().into());
     }

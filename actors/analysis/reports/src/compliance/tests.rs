@@ -111,6 +111,7 @@ fn document(events: Vec<(&str, Event)>, days: std::ops::Range<u64>) -> Document 
             at,
             actor,
             event,
+            salt: None,
         };
         ledger.replay(leaf.clone());
         source.events.push((EntryNo(day), leaf));

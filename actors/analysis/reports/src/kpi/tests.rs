@@ -70,6 +70,7 @@ fn log_event(source: &mut MemorySource, day: u64, event: Event) {
             at,
             actor: Actor::Cluster,
             event,
+            salt: None,
         },
     ));
 }

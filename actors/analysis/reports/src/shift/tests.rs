@@ -145,6 +145,7 @@ impl Port {
             at,
             actor: Actor::Cluster,
             event,
+            salt: None,
         });
     }
 

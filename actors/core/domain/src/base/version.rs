@@ -178,6 +178,7 @@ rules! {
     V8 ReplacedClustersFreeze "A cluster that meets a cluster that was restored from it freezes its releases.",
     V8 RevocationsAreBackedUp "A revoked role, a removed account or node, or a changed installation queues a backup.",
     V8 LanesArePlanned "Lanes follow their calendars and have measured cycles. Waiting containers have call-up windows.",
+    V8 LeavesAreSalted "Once the log has a draw key, each entry has a salt, so that its hash cannot confirm a guess at its content.",
 }
 
 impl Version {

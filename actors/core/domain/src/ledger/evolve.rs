@@ -34,6 +34,7 @@ impl Ledger {
             at,
             actor,
             event,
+            ..
         } = leaf;
         let position = LogPosition { entry, number, at };
         // Candidates are the containers that a scan without a valid container number may show.

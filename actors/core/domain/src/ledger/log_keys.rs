@@ -126,6 +126,7 @@ mod tests {
             at: Timestamp(1),
             actor: Actor::Cluster,
             event,
+            salt: None,
         });
         Ok(true)
     }

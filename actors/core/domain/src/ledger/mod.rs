@@ -80,6 +80,7 @@ use crate::base::codec::{canonical, from_bytes};
 use crate::base::detail::legacy::downgrade;
 use crate::base::id::{CommandNo, EntryNo, Epoch, Sequence, Timestamp};
 use crate::base::merkle::leaf_hash;
+use crate::base::version::Rule;
 use crate::log::command::{ClusterCommand, Command, CommandBody, ExternalBody, ExternalCommand};
 use crate::log::event::{Actor, Event, LEAF_MAX, Leaf};
 use crate::log::outcome::{Answer, Applied, Outcome, Refusal, RefusalReason};
@@ -357,13 +358,8 @@ impl Ledger {
                 answer: decision.response,
             });
         };
-        let mut leaf = Leaf {
-            number: self.command_no,
-            at: self.now,
-            actor: by,
-            event: self.in_stored_form(event),
-        };
         let entry = leaves.next_entry();
+        let mut leaf = self.new_leaf(entry, by, event);
         let mut size = leaves.push(&leaf);
         if size > LEAF_MAX {
             // Truncated sentences can be smaller than typed details, and are better than losing the event.
@@ -399,15 +395,21 @@ impl Ledger {
 
     /// Logs a consequence of the last event, under the current command number.
     fn append_follow_up(&mut self, event: Event, leaves: &mut Leaves) {
-        let leaf = Leaf {
-            number: self.command_no,
-            at: self.now,
-            actor: Actor::Cluster,
-            event: self.in_stored_form(event),
-        };
         let entry = leaves.next_entry();
+        let leaf = self.new_leaf(entry, Actor::Cluster, event);
         leaves.push(&leaf);
         self.evolve(entry, leaf);
+    }
+
+    fn new_leaf(&self, entry: EntryNo, actor: Actor, event: Event) -> Leaf {
+        let key = self.draw_key().filter(|_| self.is_rule_active(Rule::LeavesAreSalted));
+        Leaf {
+            number: self.command_no,
+            at: self.now,
+            actor,
+            event: self.in_stored_form(event),
+            salt: key.map(|key| key.leaf_salt(entry)),
+        }
     }
 
     /// Applies a leaf from an existing decision log, which lets an auditor rebuild the state from the log alone. Cached

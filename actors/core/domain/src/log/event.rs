@@ -65,7 +65,7 @@ use crate::sensing::scan::{Analysis, PassTiming, Scan, ScannerSpec};
 
 pub use crate::auth::actor::Actor;
 pub use crate::freight::amendment::Amendment;
-pub use leaf::{LEAF_MAX, LEAF_VERSION, Leaf};
+pub use leaf::{LEAF_MAX, Leaf};
 pub use subjects::Subjects;
 
 // `event/table.rs` explains the syntax. Tags and the order of fields are the stored format: never change or reuse them.

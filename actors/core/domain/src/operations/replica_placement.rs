@@ -368,6 +368,7 @@ mod tests {
                     principal: Principal::new("ana").unwrap(),
                 },
                 event,
+                salt: None,
             };
             decode_reading_event(&entry.bytes())
         };

@@ -720,6 +720,7 @@ fn leaves() -> Vec<(String, Leaf)> {
                 at: AT,
                 actor,
                 event,
+                salt: None,
             };
             (leaf.event.kind().to_owned(), leaf)
         })

@@ -145,6 +145,7 @@ fn encodings_are_stable() {
             at: Timestamp(1),
             actor: Actor::Cluster,
             event,
+            salt: None,
         };
         (leaf.event.kind().to_owned(), leaf)
     });

@@ -398,6 +398,33 @@ fn lowering_sampling_rate_raises_alarm_that_author_cannot_acknowledge() {
 }
 
 #[test]
+fn the_hash_of_an_entry_cannot_confirm_a_guess_at_its_content() {
+    // The two ports differ only in the commitment, which no terminal or operator can read.
+    let last_leaves = [0x56, 0x57].map(|byte| {
+        let mut port = Port::without_budget(Version::NEWEST);
+        let (public, secret) = (SecretKey([8; 32]).public(), Digest([byte; 32]));
+        port.targeting("ada", TargetingCommand::ReplaceDrawKey { public, secret })
+            .unwrap();
+        let first = port.leaves.len();
+        port.announce(CONTAINER, "DE");
+        port.hold(CONTAINER).unwrap();
+        port.assert_consistent();
+        port.leaves[first..].to_vec()
+    });
+    let mut salts = std::collections::BTreeSet::new();
+    assert!(last_leaves[0].len() > 2);
+    for (real, guess) in last_leaves[0].iter().zip(&last_leaves[1]) {
+        assert_eq!(real.event, guess.event);
+        assert_ne!(real.bytes(), guess.bytes());
+        assert!(salts.insert(real.salt), "one entry's salt reveals another's");
+        assert_strict_decoding::<Leaf>(real.event.kind(), &real.bytes());
+    }
+    let mut older = Port::without_budget(Version::V7);
+    older.announce(CONTAINER, "DE");
+    assert!(older.leaves.iter().all(|leaf| leaf.salt.is_none()));
+}
+
+#[test]
 fn replacing_the_draw_key_redraws_nothing_and_raises_an_alarm_for_another_person() {
     let mut port = Port::at_version(Version::NEWEST, Some(SelectionPolicy::with_budget(0)));
     port.announce(CONTAINER, "DE");

@@ -65,6 +65,7 @@ fn command_and_leaf_encodings_are_stable() {
             at: Timestamp(2),
             actor: Actor::Cluster,
             event,
+            salt: None,
         };
         (format!("user_changed_{index}"), leaf)
     });

@@ -34,6 +34,7 @@ fn leaf(event: Event) -> Leaf {
             principal: OFFICER.parse().unwrap(),
         },
         event,
+        salt: None,
     }
 }
 

@@ -226,6 +226,7 @@ mod tests {
             at: Timestamp(1),
             actor: Actor::Cluster,
             event,
+            salt: None,
         };
         leaf.bytes().into()
     }

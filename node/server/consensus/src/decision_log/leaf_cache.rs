@@ -65,6 +65,7 @@ mod tests {
                 event: Event::Enqueued {
                     inspection: InspectionNo(1),
                 },
+                salt: None,
             };
             cache.decode(entry, &leaf.bytes()).unwrap()
         };

@@ -228,6 +228,7 @@ mod tests {
                     principal: Principal::new("tos-1").unwrap(),
                 },
                 event,
+                salt: None,
             };
             leaf.bytes().into()
         }

@@ -53,6 +53,7 @@ impl Log {
             at: Timestamp(at),
             actor,
             event,
+            salt: None,
         });
     }
 

@@ -220,6 +220,7 @@ mod tests {
                 at: last.at.plus_millis(1000),
                 actor: Actor::Cluster,
                 event,
+                salt: None,
             };
             self.entries.push((EntryNo(entry.0 + 1), leaf));
         }

@@ -61,6 +61,7 @@ impl LogBuilder {
             at: Timestamp(number.0),
             actor,
             event,
+            salt: None,
         });
         self
     }

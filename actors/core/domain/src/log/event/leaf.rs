@@ -6,8 +6,10 @@ use crate::base::codec::{Canonical, CodecError, Reader, to_bytes};
 use crate::base::id::{CommandNo, Timestamp};
 use crate::base::version::{Version, version_decode_error};
 
-/// The version byte that leaves start with.
-pub const LEAF_VERSION: u8 = 1;
+/// The first byte of a leaf without a salt.
+const UNSALTED: u8 = 1;
+/// The first byte of a leaf whose salt follows.
+const SALTED: u8 = 2;
 /// The maximum leaf size in bytes, imposed by the entry bundles of the C2SP transparency log format.
 pub const LEAF_MAX: usize = 65_535;
 
@@ -22,11 +24,19 @@ pub struct Leaf {
     pub actor: Actor,
     /// The event.
     pub event: Event,
+    /// Keeps a reader who gets only the leaf's hash from testing guesses at its content.
+    pub salt: Option<[u8; 16]>,
 }
 
 impl Canonical for Leaf {
     fn put(&self, out: &mut Vec<u8>) {
-        out.push(LEAF_VERSION);
+        match self.salt {
+            None => out.push(UNSALTED),
+            Some(salt) => {
+                out.push(SALTED);
+                salt.put(out);
+            }
+        }
         self.number.put(out);
         self.at.put(out);
         self.actor.put(out);
@@ -34,20 +44,22 @@ impl Canonical for Leaf {
     }
 
     fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
-        match u8::take(from)? {
-            LEAF_VERSION => {}
+        let salt = match u8::take(from)? {
+            UNSALTED => None,
+            SALTED => Some(Canonical::take(from)?),
             tag => {
                 return Err(CodecError::UnknownTag {
                     what: "leaf version",
                     tag,
                 });
             }
-        }
+        };
         let leaf = Self {
             number: Canonical::take(from)?,
             at: Canonical::take(from)?,
             actor: Canonical::take(from)?,
             event: Canonical::take(from)?,
+            salt,
         };
         match leaf.event {
             // Later entries were produced under rules that this binary does not implement.

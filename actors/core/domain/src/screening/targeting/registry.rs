@@ -190,6 +190,14 @@ pub struct DrawKey {
 
 canonical!(struct DrawKey { public, secret, entry });
 
+impl DrawKey {
+    /// Derives the salt of a log entry from the commitment, which is random and which only customs can read.
+    pub fn leaf_salt(&self, entry: EntryNo) -> [u8; 16] {
+        let Digest(hash) = Digest::of(&[b"leaf salt".as_slice(), &self.secret.0, &entry.0.to_be_bytes()].concat());
+        std::array::from_fn(|index| hash[index])
+    }
+}
+
 /// An action that requires four-eyes approval.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]
