@@ -49,8 +49,8 @@ pub mod weighbridge;
 #[cfg(test)]
 mod test_data;
 #[cfg(test)]
-#[path = "../benches/support/noise.rs"]
-#[allow(unreachable_pub, dead_code, reason = "benches and other tests share it")]
+#[path = "../tests/detectors/support/noise.rs"]
+#[allow(unreachable_pub, dead_code, reason = "the integration tests share it")]
 mod test_noise;
 
 pub use interpretation::{Interpretation, WEIGHT_CAP};

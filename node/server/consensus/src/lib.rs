@@ -30,9 +30,6 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 #![cfg_attr(not(test), warn(clippy::disallowed_methods))]
 
-#[doc(hidden)]
-#[allow(clippy::disallowed_methods, reason = "for benches")]
-pub mod bench_support;
 mod blobs;
 mod catch_up;
 mod consensus;

@@ -88,7 +88,7 @@ fn portal_pass_parses_faster_than_real_time() {
     let record = read(&bytes).unwrap();
     let elapsed = start.elapsed();
     eprintln!("{} samples in {elapsed:?}", record.samples.len());
-    // The pass itself lasts 33 s. The `n42` bench measures the actual speed.
+    // The pass itself lasts 33 s.
     assert!(elapsed < Duration::from_secs(33), "{elapsed:?}");
 }
 

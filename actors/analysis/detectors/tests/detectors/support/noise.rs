@@ -1,4 +1,4 @@
-//! Deterministic random numbers for benchmarks and tests.
+//! Deterministic random numbers for tests.
 
 /// A SplitMix64 random number generator.
 pub struct TestRng(pub u64);
