@@ -1,6 +1,7 @@
 //! Smoke tests for `portcullis bench` at small sizes: each benchmark terminates, reports the expected fields, passes
 //! its own checks, and cleans up.
 
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
@@ -27,10 +28,10 @@ async fn bench(arguments: &[&str]) -> Value {
         .env("TMPDIR", dir.path());
     let settings = match arguments[0] {
         // These benchmarks start at most one node, so election timeouts do not matter.
-        "audit" | "report" | "schedule" | "search" | "visits" => &[],
+        "audit" | "schedule" | "visits" => &[],
         // This cluster has a single voter.
         "standby" => &[],
-        "failover" | "restart" => Timeouts::Short.settings(),
+        "failover" => Timeouts::Short.settings(),
         _ => Timeouts::Long.settings(),
     };
     for (key, ms) in settings {
@@ -164,47 +165,24 @@ async fn commit_bench_respects_the_target_rate() {
 
 #[tokio::test]
 #[ignore = "slow: demo"]
-async fn stream_bench_measures_batches_and_echo_baselines() {
-    let short_run_args = ["--seconds", "1", "--rounds", "1", "--warm-up", "100ms"];
-    let report = bench(
-        &[
-            &["stream", "--window", "8", "--batch", "16", "--ceilings"][..],
-            &short_run_args,
-        ]
-        .concat(),
-    )
-    .await;
-    let rows = report["rows"].as_array().unwrap();
-    assert_eq!(rows.len(), 3, "{report}");
-    assert_valid_row(&rows[0], "portcullis", "stream", 8, 16);
-    assert_valid_row(&rows[1], "echo", "echo unary", 8, 1);
-    assert_valid_row(&rows[2], "echo", "echo stream", 8, 1);
-}
-
-#[tokio::test]
-#[ignore = "slow: demo"]
-async fn read_bench_covers_every_consistency_on_leader_and_follower() {
-    let short_run_args = [
-        "--clients",
-        "4",
-        "--known",
-        "50",
-        "--seconds",
-        "0.5",
-        "--rounds",
-        "1",
-        "--warm-up",
-        "50ms",
-    ];
-    let report = bench(&[&["read"][..], &short_run_args].concat()).await;
-    let rows = report["rows"].as_array().unwrap();
-    let modes: Vec<_> = rows.iter().map(|row| row["mode"].as_str().unwrap()).collect();
-    let expected =
-        ["local", "lease", "quorum"].map(|level| [format!("read {level} leader"), format!("read {level} follower")]);
-    assert_eq!(modes, expected.concat(), "{report}");
-    for (row, mode) in rows.iter().zip(modes) {
-        assert_valid_row(row, "portcullis", mode, 4, 1);
-    }
+async fn stream_bench_counts_the_cpu_time_of_the_binary_that_it_was_given() {
+    // A script stands for another release, and records that the nodes were started through it.
+    let dir = tempfile::tempdir().unwrap();
+    let (script, starts) = (dir.path().join("other-release"), dir.path().join("starts"));
+    let binary = env!("CARGO_BIN_EXE_portcullis");
+    let text = format!("#!/bin/sh\necho >> '{}'\nexec '{binary}' \"$@\"\n", starts.display());
+    std::fs::write(&script, text).unwrap();
+    std::fs::set_permissions(&script, std::fs::Permissions::from_mode(0o755)).unwrap();
+    let line = "stream --window 4 --batch 16 --parties --seconds 3 --rounds 1 --warm-up 100ms --program";
+    let report = bench(&Vec::from_iter(line.split(' ').chain(script.to_str()))).await;
+    let row = &report["rows"][0];
+    assert_valid_row(row, "portcullis", "stream", 4, 16);
+    assert!(
+        number_field(row, "server_cpu_us") > 0.0 && row["catch_up_s"].is_number(),
+        "{row}"
+    );
+    assert_eq!(std::fs::read_to_string(starts).unwrap().lines().count(), 3);
+    assert_eq!(report["machine"]["nodes_program"].as_str(), script.to_str());
 }
 
 #[tokio::test]
@@ -248,40 +226,6 @@ async fn inspect_bench_keeps_up_with_the_announcement_rate() {
 
 #[tokio::test]
 #[ignore = "slow: demo"]
-async fn searches_are_timed_and_writes_succeed_while_the_index_is_rebuilt() {
-    let report = bench(&["search", "--closed", "1000"]).await;
-    let rows = report["rows"].as_array().unwrap();
-    let row = |name: &str| rows.iter().find(|row| row["request"] == name).unwrap();
-    assert_eq!(report["same_results"], true);
-    assert_eq!(
-        (&row("container number")["results"], &row("tier and outcome")["results"]),
-        (&1.into(), &10.into())
-    );
-    assert!(number_field(row("write during a rebuild"), "p50_ms") > 0.0, "{report}");
-}
-
-#[tokio::test]
-#[ignore = "slow: demo"]
-async fn every_report_is_timed_and_the_kpis_count_every_inspection() {
-    let report = bench(&["report", "--inspections", "500"]).await;
-    assert_eq!(report["counted"], 500, "{report}");
-    let rows = report["rows"].as_array().unwrap();
-    assert_eq!(
-        Vec::from_iter(rows.iter().map(|row| row["report"].as_str().unwrap())),
-        [
-            "kpi",
-            "kpi by sensor",
-            "fairness",
-            "transparency",
-            "compliance",
-            "forecast",
-            "page Today"
-        ]
-    );
-}
-
-#[tokio::test]
-#[ignore = "slow: demo"]
 async fn the_audit_verifies_a_draw_for_each_container_that_a_budget_selects() {
     for (selection, draws) in [("portal", 300), ("documents", 300), ("none", 0)] {
         let report = bench(&["audit", "--inspections", "300", "--selection", selection]).await;
@@ -296,52 +240,26 @@ async fn the_audit_verifies_a_draw_for_each_container_that_a_budget_selects() {
 #[tokio::test]
 #[ignore = "slow: demo"]
 async fn sigterm_ends_a_benchmark_that_is_writing_its_log_and_leaves_no_file() {
-    for (name, dir_prefix) in [
-        ("audit", ".incomplete-pack-"),
-        ("report", "data"),
-        ("search", "data"),
-        ("restart", "data"),
-    ] {
-        let dir = tempfile::tempdir().unwrap();
-        let mut command = portcullis_process();
-        command.args(["bench", name]).env("TMPDIR", dir.path());
-        let mut child = command.stdout(Stdio::null()).spawn().unwrap();
-        eventually("the benchmark writes its log", async || {
-            has_directory(dir.path(), dir_prefix)
-                .then_some(())
-                .ok_or_else(|| name.to_owned())
-        })
-        .await;
-        let pid = Pid::from_raw(i32::try_from(child.id().unwrap()).unwrap()).unwrap();
-        kill_process(pid, Signal::TERM).unwrap();
-        let status = tokio::time::timeout(Duration::from_secs(30), child.wait()).await;
-        assert_eq!(status.expect(name).unwrap().code(), Some(130), "{name}");
-        assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 0, "{name}");
-    }
+    let dir = tempfile::tempdir().unwrap();
+    let mut command = portcullis_process();
+    command.args(["bench", "audit"]).env("TMPDIR", dir.path());
+    let mut child = command.stdout(Stdio::null()).spawn().unwrap();
+    eventually("the benchmark writes its log", async || {
+        has_directory(dir.path(), ".incomplete-pack-")
+            .then_some(())
+            .ok_or_else(|| "there is no pack yet".to_owned())
+    })
+    .await;
+    let pid = Pid::from_raw(i32::try_from(child.id().unwrap()).unwrap()).unwrap();
+    kill_process(pid, Signal::TERM).unwrap();
+    let status = tokio::time::timeout(Duration::from_secs(30), child.wait()).await;
+    assert_eq!(status.unwrap().unwrap().code(), Some(130));
+    assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 0);
 }
 
 fn has_directory(root: &Path, prefix: &str) -> bool {
     let mut entries = std::fs::read_dir(root).into_iter().flatten().flatten();
     entries.any(|entry| entry.file_name().to_string_lossy().starts_with(prefix) || has_directory(&entry.path(), prefix))
-}
-
-#[tokio::test]
-#[ignore = "slow: demo"]
-async fn nodes_start_on_a_long_history_and_a_new_one_catches_up() {
-    let report = bench(&["restart", "--closed", "1000"]).await;
-    let row = &report["rows"][0];
-    assert_eq!(
-        (&row["closed"], &row["replicas_agree"]),
-        (&1000.into(), &true.into()),
-        "{row}"
-    );
-    assert!(
-        number_field(row, "entries") > 6000.0,
-        "each inspection logs its full lifecycle: {row}"
-    );
-    for key in ["serve_s", "catch_up_s", "catch_up_mb_per_s", "rss_mb", "folder_mb"] {
-        assert!(number_field(row, key) > 0.0, "{key}: {row}");
-    }
 }
 
 #[tokio::test]
@@ -378,6 +296,13 @@ async fn etcd_is_measured_in_the_same_run_where_it_is_installed() {
         report["machine"]["etcd"].as_str().unwrap().starts_with("etcd 3."),
         "{report}"
     );
+
+    let stream_args = ["stream", "--nodes", "1", "--window", "2", "--batch", "4"];
+    let report = bench(&[&stream_args[..], &short_run_args].concat()).await;
+    assert_valid_row(&report["rows"][1], "etcd", "commit", 8, 1);
+    assert_valid_row(&report["rows"][2], "etcd", "txn", 2, 4);
+    assert_eq!(report["ratios"][1]["mode"], "stream / txn", "{report}");
+    assert!(number_field(&report["ratios"][1], "server_cpu") > 0.0, "{report}");
 
     let report = bench(&[
         "failover",
@@ -417,14 +342,13 @@ async fn missing_etcd_error_has_install_instructions() {
 async fn invalid_options_are_rejected_before_starting() {
     for (arguments, code, expected) in [
         (&["failover", "--nodes", "2"][..], 1, "3 nodes or more"),
-        (&["restart", "--nodes", "2"], 1, "3 nodes or more"),
         (
             &["inspect", "--node-down", "--seconds", "20"],
             1,
             "--seconds 25 or more",
         ),
-        (&["restart", "--beside", "etcd"], 2, "--beside"),
-        (&["read", "--ceilings"], 2, "--ceilings"),
+        (&["inspect", "--beside", "etcd"], 2, "--beside"),
+        (&["commit", "--program", "no-such-binary"], 1, "--program"),
     ] {
         let run = portcullis(&[&["bench"], arguments].concat(), BENCH_TIMEOUT).await;
         assert_eq!(run.code, Some(code), "{run:?}");
@@ -519,6 +443,12 @@ async fn a_document_is_measured_until_its_last_container_is_selected() {
         number_field(row, "selected_s") > 0.0 && number_field(&row["lanes_before"], "count") > 0.0,
         "{report}"
     );
+    let selected = number_field(row, "selected_per_s") * number_field(row, "selected_s");
+    assert!((selected - 200.0).abs() < 0.01, "{report}");
+    assert!(
+        number_field(row, "caught_up_cpu_s") >= number_field(row, "server_cpu_s"),
+        "{report}"
+    );
 }
 
 #[tokio::test]
@@ -606,10 +536,10 @@ async fn options_without_effect_are_rejected() {
     for (line, expected) in [
         ("bench inspect --tls", "--tls"),
         ("bench visits --restore-at 7", "--restore-at"),
-        ("bench month --endpoint ADDRESS", "--endpoint"),
-        ("bench ceiling --endpoint ADDRESS", "--endpoint"),
+        ("bench visits --endpoint ADDRESS", "--endpoint"),
+        ("bench commit --endpoint ADDRESS --program other", "--program"),
         ("bench commit --endpoint ADDRESS --tls", "--tls"),
-        ("bench read --endpoint ADDRESS --set raft.heartbeat_ms=40", "--set"),
+        ("bench commit --endpoint ADDRESS --set raft.heartbeat_ms=40", "--set"),
         ("bench stream --endpoint ADDRESS --nodes 5", "--nodes"),
         ("bench commit --etcd etcd", "--beside"),
     ] {

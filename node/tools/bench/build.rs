@@ -1,4 +1,4 @@
-//! Compiles the two benchmark-only protobuf files and records the compiler version.
+//! Compiles etcd's protobuf file and records the compiler version.
 
 use std::path::Path;
 use std::process::Command;
@@ -9,8 +9,8 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let root = Path::new(&manifest_dir).join("proto");
     println!("cargo:rerun-if-changed={}", root.display());
     println!("cargo:rerun-if-env-changed=RUSTC");
-    let descriptors = protox::compile(["etcd.proto", "echo.proto"], [root])?;
-    tonic_prost_build::configure().bytes(".").compile_fds(descriptors)?;
+    let descriptors = protox::compile(["etcd.proto"], [root])?;
+    tonic_prost_build::configure().build_server(false).bytes(".").compile_fds(descriptors)?;
 
     let compiler = std::env::var_os("RUSTC").ok_or("RUSTC is not set")?;
     let version = Command::new(compiler).arg("--version").output()?;

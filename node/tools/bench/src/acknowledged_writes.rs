@@ -116,7 +116,6 @@ async fn writes_in_etcd(address: &str, namespace: IdNamespace) -> anyhow::Result
             range_end: end.clone().into(),
             limit: PAGE_SIZE,
             keys_only: true,
-            ..etcd::RangeRequest::default()
         };
         let page = client
             .range(request)

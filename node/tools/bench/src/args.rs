@@ -1,7 +1,6 @@
 //! Command-line arguments of `portcullis bench`.
 
 use std::ffi::OsString;
-use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -22,14 +21,10 @@ Examples:
     Commit(CommitArgs),
     /// Measure writes over a stream, with several batches in flight.
     Stream(StreamArgs),
-    /// Measure reads of single cases, at the leader and at a follower.
-    Read(ReadArgs),
     /// Measure the time until a new instruction reaches all watching clients, against the write's acknowledgement.
     Instructions(InstructionsArgs),
     /// Kill the leader under load: measure the time until the next write succeeds, and check that none is lost.
     Failover(FailoverArgs),
-    /// Transfer leadership under load: measure the longest pause between writes, and check that no request fails.
-    Handover(HandoverArgs),
     /// Measure whole cases with simulated devices, from complete evidence to the recommendation.
     Inspect(InspectArgs),
     /// Measure vessel document intake, from file to last selection, while lanes keep working.
@@ -38,30 +33,12 @@ Examples:
     Scan(ScanBenchArgs),
     /// Simulate four installed lanes near capacity, one failing for an hour, and compare missed deadlines with round robin.
     Schedule(ScheduleBenchArgs),
-    /// Measure startup with a long history: time until ready, catch-up time and memory.
-    Restart(RestartArgs),
-    /// Measure search over a long history, and writes while the search index is rebuilt.
-    Search(SearchBenchArgs),
-    /// Measure the time and memory of the reports on a simulated month.
-    Report(ReportBenchArgs),
     /// Measure the speed and memory of `audit verify` on a long log.
     Audit(AuditBenchArgs),
-    /// Soak test: run a node through weeks of port traffic in minutes, and check that memory and disk use level off.
-    #[command(visible_alias = "soak")]
-    Month(MonthArgs),
     /// Measure a node as complete visits accumulate: CPU, disk writes, memory, restart, backup and restore.
     Visits(VisitsBenchArgs),
     /// Measure a standby that catches up over a slow link: bytes sent against bytes needed.
     Standby(StandbyBenchArgs),
-    /// Measure this machine's raw gRPC and disk limits.
-    Ceiling(CeilingArgs),
-    /// Echo server; started by the benchmark itself.
-    #[command(hide = true)]
-    EchoServer {
-        /// Address to listen on.
-        #[arg(long)]
-        listen: SocketAddr,
-    },
     /// Run a command that exits when the given process does; started by the benchmark itself.
     #[command(hide = true)]
     Tied {
@@ -96,6 +73,9 @@ pub struct NodesArgs {
     /// Use mTLS on all connections. Another system cannot be measured in the same run.
     #[arg(long)]
     pub tls: bool,
+    /// Measure another portcullis binary.
+    #[arg(long, value_name = "FILE")]
+    pub program: Option<PathBuf>,
 }
 
 /// The system to compare with, if any.
@@ -179,9 +159,6 @@ pub struct CommitArgs {
     /// commit.
     #[arg(long)]
     pub parties: bool,
-    /// Also measure plain gRPC between two processes, as an upper limit.
-    #[arg(long)]
-    pub ceilings: bool,
 }
 
 /// `portcullis bench stream`.
@@ -208,61 +185,9 @@ pub struct StreamArgs {
     /// Also process each pre-arrival notice, which takes a second commit.
     #[arg(long)]
     pub actors: bool,
-    /// Also measure plain gRPC between two processes, as an upper limit.
+    /// Include two parties in each pre-arrival notice.
     #[arg(long)]
-    pub ceilings: bool,
-}
-
-/// The consistency level of a read.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum ReadConsistency {
-    /// The state of the responding node, which may be stale.
-    Local,
-    /// Every acknowledged write, guaranteed by the leader's lease.
-    Lease,
-    /// Every acknowledged write, confirmed by a quorum.
-    Quorum,
-}
-
-impl ReadConsistency {
-    /// Returns the name used on the command line.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Local => "local",
-            Self::Lease => "lease",
-            Self::Quorum => "quorum",
-        }
-    }
-}
-
-/// `portcullis bench read`.
-#[derive(Debug, Clone, Args)]
-pub struct ReadArgs {
-    /// Cluster options.
-    #[command(flatten)]
-    pub bed: NodesArgs,
-    /// The system to compare with.
-    #[command(flatten)]
-    pub other: ComparisonArgs,
-    /// Duration and rounds.
-    #[command(flatten)]
-    pub pace: PaceArgs,
-    /// Consistency levels; each gives a row for the leader and one for a follower.
-    #[arg(long, value_enum, value_delimiter = ',', default_values_t = [ReadConsistency::Local, ReadConsistency::Lease, ReadConsistency::Quorum])]
-    pub consistency: Vec<ReadConsistency>,
-    /// Numbers of clients; each number gives a row.
-    #[arg(long, value_delimiter = ',', default_values_t = [1, 64], value_parser = clap::value_parser!(u32).range(1..=65536))]
-    pub clients: Vec<u32>,
-    /// HTTP/2 connections that the clients share evenly (at most one per client).
-    #[arg(long, default_value_t = 4, value_parser = clap::value_parser!(u32).range(1..=1024))]
-    pub connections: u32,
-    /// Send this many requests per second in total, without waiting for responses (open loop). By default each client
-    /// waits for its response.
-    #[arg(long, value_name = "PER_S", value_parser = parse_rate)]
-    pub rate: Option<f64>,
-    /// Number of cases to read from.
-    #[arg(long, default_value_t = 1000, value_parser = clap::value_parser!(u32).range(1..=1_000_000))]
-    pub known: u32,
+    pub parties: bool,
 }
 
 /// `portcullis bench failover`.
@@ -294,23 +219,6 @@ pub struct FailoverArgs {
     /// and 1000 ms.
     #[arg(long, requires = "beside")]
     pub same_timing: bool,
-}
-
-/// `portcullis bench handover`.
-#[derive(Debug, Clone, Args)]
-pub struct HandoverArgs {
-    /// Cluster options.
-    #[command(flatten)]
-    pub bed: NodesArgs,
-    /// The system to compare with.
-    #[command(flatten)]
-    pub other: ComparisonArgs,
-    /// Number of leadership transfers.
-    #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..=10_000))]
-    pub rounds: u32,
-    /// Clients that write continuously, spread over all nodes.
-    #[arg(long, default_value_t = 16, value_parser = clap::value_parser!(u32).range(1..=1024))]
-    pub writers: u32,
 }
 
 /// `portcullis bench instructions`.
@@ -362,12 +270,26 @@ pub struct DocumentBenchArgs {
     /// The document to send; by default a generated vessel, in three runs: as a stowage plan with a list, as CUSCAR, and as ASYCUDA XML.
     #[arg(long, value_name = "FILE")]
     pub file: Option<PathBuf>,
+    /// Measure only one of the three generated runs.
+    #[arg(long, value_enum, conflicts_with = "file")]
+    pub format: Option<DocumentFormat>,
     /// Containers in the generated documents.
     #[arg(long, default_value_t = 10_000, conflicts_with = "file", value_parser = clap::value_parser!(u32).range(1..=250_000))]
     pub containers: u32,
     /// Background lane traffic, in containers per second.
     #[arg(long, default_value_t = 4.0, value_name = "PER_S", value_parser = parse_rate)]
     pub rate: f64,
+}
+
+/// The documents of a generated vessel.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum DocumentFormat {
+    /// A stowage plan, then a list with goods and parties.
+    PlanAndList,
+    /// An EDIFACT manifest.
+    Cuscar,
+    /// An ASYCUDA XML manifest.
+    Asycuda,
 }
 
 /// `portcullis bench scan`.
@@ -388,9 +310,6 @@ pub struct ScanBenchArgs {
     /// Files in the archive.
     #[arg(long, default_value_t = 200_000, requires = "archive", conflicts_with_all = ["scans", "nodes", "set"], value_parser = clap::value_parser!(u32).range(0..=1_000_000))]
     pub(crate) old_files: u32,
-    /// With --archive, measure another portcullis binary.
-    #[arg(long, value_name = "FILE", requires = "archive", conflicts_with_all = ["scans", "nodes", "set"])]
-    pub(crate) program: Option<PathBuf>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -473,37 +392,6 @@ pub struct StandbyBenchArgs {
     pub(crate) dir: Option<PathBuf>,
 }
 
-/// `portcullis bench restart`.
-#[derive(Debug, Clone, Args)]
-pub struct RestartArgs {
-    /// Cluster options.
-    #[command(flatten)]
-    pub bed: NodesArgs,
-    /// Number of closed cases in the history.
-    #[arg(long, default_value_t = 1_000_000, value_parser = clap::value_parser!(u64).range(1..=20_000_000))]
-    pub closed: u64,
-    /// Give up after this many seconds.
-    #[arg(long, default_value_t = 300, value_name = "S")]
-    pub within_s: u64,
-}
-
-/// `portcullis bench search`.
-#[derive(Debug, Clone, Args)]
-pub struct SearchBenchArgs {
-    /// Number of closed cases in the history.
-    #[arg(long, default_value_t = 1_000_000, value_parser = clap::value_parser!(u64).range(100..=20_000_000))]
-    pub closed: u64,
-    /// CSV file with the columns hscode and description to draw goods from; by default a few built-in ones.
-    #[arg(long, value_name = "FILE")]
-    pub goods: Option<PathBuf>,
-    /// Directory for the node's data, kept afterwards; by default a temporary one that is removed.
-    #[arg(long, value_name = "DIR")]
-    pub dir: Option<PathBuf>,
-    /// Give up after waiting this many seconds for an index.
-    #[arg(long, default_value_t = 1800, value_name = "S", value_parser = clap::value_parser!(u64).range(1..=86_400))]
-    pub within_s: u64,
-}
-
 /// `portcullis bench audit`.
 #[derive(Debug, Clone, Args)]
 pub struct AuditBenchArgs {
@@ -527,54 +415,6 @@ pub enum BenchSelection {
     Documents,
     /// Every container is scanned, so there are no draws.
     None,
-}
-
-/// `portcullis bench report`.
-#[derive(Debug, Clone, Args)]
-pub struct ReportBenchArgs {
-    /// Number of cases in the month.
-    #[arg(long, default_value_t = 1_000_000, value_parser = clap::value_parser!(u64).range(100..=2_000_000))]
-    pub inspections: u64,
-    /// Directory for the node's data, kept afterwards; by default a temporary one that is removed.
-    #[arg(long, value_name = "DIR")]
-    pub dir: Option<PathBuf>,
-    /// Give up after waiting this many seconds for an index.
-    #[arg(long, default_value_t = 1800, value_name = "S", value_parser = clap::value_parser!(u64).range(1..=86_400))]
-    pub within_s: u64,
-}
-
-/// `portcullis bench month`.
-#[derive(Debug, Clone, Args)]
-pub struct MonthArgs {
-    /// Number of days to simulate.
-    #[arg(long, default_value_t = 30, value_parser = clap::value_parser!(u32).range(1..=3650))]
-    pub days: u32,
-    /// Containers per day.
-    #[arg(long, default_value_t = 5000, value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
-    pub per_day: u64,
-    /// Retention period of raw readings, in days.
-    #[arg(long, default_value_t = 7, value_parser = clap::value_parser!(u32).range(1..=3650))]
-    pub keep_days: u32,
-    /// Directory for the node's data, kept afterwards; by default a temporary one that is removed.
-    #[arg(long, value_name = "DIR")]
-    pub dir: Option<PathBuf>,
-}
-
-/// `portcullis bench ceiling`.
-#[derive(Debug, Clone, Args)]
-pub struct CeilingArgs {
-    /// Directory for temporary files, kept afterwards; by default one that is removed.
-    #[arg(long, value_name = "DIR")]
-    pub dir: Option<PathBuf>,
-    /// Duration and rounds.
-    #[command(flatten)]
-    pub pace: PaceArgs,
-    /// Numbers of clients; each number gives a row.
-    #[arg(long, value_delimiter = ',', default_values_t = [1, 64, 256], value_parser = clap::value_parser!(u32).range(1..=65536))]
-    pub clients: Vec<u32>,
-    /// HTTP/2 connections that the clients share evenly (at most one per client).
-    #[arg(long, default_value_t = 4, value_parser = clap::value_parser!(u32).range(1..=1024))]
-    pub connections: u32,
 }
 
 fn parse_seconds(text: &str) -> Result<f64, String> {

@@ -264,7 +264,7 @@ async fn verify(pack: &Path, key: &str) -> anyhow::Result<Measurement> {
         elapsed,
         cpu_s: cpu_time.as_secs_f64(),
         memory_mb,
-        pack_mb: super::restart::dir_size(pack)? / 1_000_000,
+        pack_mb: super::disk::dir_size(pack)? / 1_000_000,
     })
 }
 

@@ -1,19 +1,27 @@
 //! Pre-encoded request bodies. The fields that vary between requests are fixed-width placeholders, overwritten in
 //! place.
 
+use std::ops::Range;
+
 use bytes::Bytes;
 use portcullis_domain::equipment::Iso6346;
+use portcullis_domain::id::Digest;
 use portcullis_proto::v1 as pb;
 use prost::Message;
 
+use super::document::company_name;
 use super::etcd::pb::PutRequest;
 
 /// Payload size of one write: the encoded manifest of an announcement, or the value of an etcd put.
-pub(super) const PAYLOAD_BYTES: usize = 256;
+const PAYLOAD_BYTES: usize = 256;
 /// Replaced by an ISO 6346 container number. This sequence occurs nowhere else in a body.
 const CONTAINER_PLACEHOLDER: &str = "@@@@@@@@@@@";
 /// Replaced by the request number, in decimal.
 const NUMBER_PLACEHOLDER: &str = "############";
+/// Replaced by the start of a company's name. No name is shorter.
+const NAME_PLACEHOLDER: &str = "%%%%%%%%%%%%%%%%%%%%%%%%%";
+/// Number of distinct names in each role.
+const TRADERS: u64 = 20_000;
 const SERIALS_PER_OWNER: u64 = 1_000_000;
 /// Number of three-letter owner codes.
 const OWNER_CODES: u64 = 26 * 26 * 26;
@@ -50,8 +58,27 @@ impl IdNamespace {
         id
     }
 
-    /// Returns an announcement template with a 256-byte manifest.
-    pub(super) fn announce_request(self) -> pb::AnnounceRequest {
+    /// Returns the name of a party of request `number`. Names recur at random, as a port's traders do.
+    fn party_name(self, number: u64, role: u64) -> Vec<u8> {
+        let Digest([a, b, c, d, ..]) = Digest::of([self.0.into(), number, role].map(u64::to_be_bytes).as_flattened());
+        let trader = role * TRADERS + u64::from(u32::from_be_bytes([a, b, c, d])) % TRADERS;
+        let mut name = company_name(trader as u32).into_bytes();
+        name.truncate(NAME_PLACEHOLDER.len());
+        name
+    }
+
+    /// Returns an announcement template with a 256-byte manifest. `parties` adds an importer and an exporter.
+    pub(super) fn announce_request(self, parties: bool) -> pb::AnnounceRequest {
+        let mut manifest = manifest();
+        if parties {
+            manifest.parties = Vec::from(
+                [pb::PartyRole::Importer, pb::PartyRole::Exporter].map(|role| pb::Party {
+                    role: role.into(),
+                    identity: Some(pb::party::Identity::Value(NAME_PLACEHOLDER.to_owned())),
+                    ..Default::default()
+                }),
+            );
+        }
         pb::AnnounceRequest {
             context: Some(pb::RequestContext {
                 source: self.source(),
@@ -61,28 +88,10 @@ impl IdNamespace {
             announcement: Some(pb::Announcement {
                 equipment_id: CONTAINER_PLACEHOLDER.to_owned(),
                 terminal: "T1".to_owned(),
-                manifest: Some(manifest()),
+                manifest: Some(manifest),
                 ..pb::Announcement::default()
             }),
         }
-    }
-
-    /// Like `announce_request`, but adds an importer and an exporter.
-    pub(super) fn announce_request_with_parties(self) -> pb::AnnounceRequest {
-        let party = |role: pb::PartyRole, name: &str| pb::Party {
-            role: role.into(),
-            identity: Some(pb::party::Identity::Value(name.to_owned())),
-            ..Default::default()
-        };
-        let mut request = self.announce_request();
-        request.announcement.get_or_insert_default().manifest = Some(pb::Manifest {
-            parties: vec![
-                party(pb::PartyRole::Importer, "Benchmark Imports Ltd"),
-                party(pb::PartyRole::Exporter, "Benchmark Exports SA"),
-            ],
-            ..manifest()
-        });
-        request
     }
 
     /// Formats a request number as a fixed-width request ID.
@@ -138,6 +147,7 @@ pub(super) struct RequestTemplate {
     bytes: Vec<u8>,
     number_offsets: Vec<usize>,
     container_offsets: Vec<usize>,
+    name_offsets: Vec<usize>,
     namespace: IdNamespace,
 }
 
@@ -148,6 +158,7 @@ impl RequestTemplate {
         Self {
             number_offsets: find_offsets(&bytes, NUMBER_PLACEHOLDER),
             container_offsets: find_offsets(&bytes, CONTAINER_PLACEHOLDER),
+            name_offsets: find_offsets(&bytes, NAME_PLACEHOLDER),
             bytes,
             namespace,
         }
@@ -167,12 +178,17 @@ impl RequestTemplate {
             out[start + offset..start + offset + CONTAINER_PLACEHOLDER.len()]
                 .copy_from_slice(&self.namespace.container(number));
         }
+        for (role, offset) in (0..).zip(&self.name_offsets) {
+            out[start + offset..start + offset + NAME_PLACEHOLDER.len()]
+                .copy_from_slice(&self.namespace.party_name(number, role));
+        }
     }
 
-    /// Returns the message for request `number`.
-    pub(super) fn body(&self, number: u64) -> Bytes {
-        let mut body = Vec::with_capacity(self.bytes.len());
-        self.append(number, &mut body);
+    /// Concatenates the messages for these requests. Protobuf merges them into one, whose repeated fields have the
+    /// elements of all.
+    pub(super) fn body(&self, numbers: Range<u64>) -> Bytes {
+        let mut body = Vec::with_capacity(self.bytes.len() * (numbers.end - numbers.start) as usize);
+        numbers.for_each(|number| self.append(number, &mut body));
         body.into()
     }
 
@@ -209,10 +225,10 @@ mod tests {
     #[test]
     fn each_request_has_a_unique_valid_container_number() {
         let namespace = IdNamespace(17_575);
-        let template = RequestTemplate::new(&namespace.announce_request(), namespace);
+        let template = RequestTemplate::new(&namespace.announce_request(false), namespace);
         let mut seen = BTreeSet::new();
         for number in [0, 1, 9, 10, 999_999, 1_000_000, 1_000_001, 123_456_789] {
-            let request = pb::AnnounceRequest::decode(template.body(number)).unwrap();
+            let request = pb::AnnounceRequest::decode(template.body(number..number + 1)).unwrap();
             let announcement = request.announcement.unwrap();
             let container = EquipmentId::new(&announcement.equipment_id).unwrap();
             assert_eq!(container.findings(), [], "{container}");
@@ -225,19 +241,25 @@ mod tests {
     fn payload_is_256_bytes_for_both_systems() {
         let namespace = IdNamespace::random();
         assert_eq!(manifest().encoded_len(), PAYLOAD_BYTES);
-        let put = PutRequest::decode(RequestTemplate::new(&namespace.put_request(), namespace).body(42)).unwrap();
+        let put = PutRequest::decode(RequestTemplate::new(&namespace.put_request(), namespace).body(42..43)).unwrap();
         assert_eq!(put.value.len(), PAYLOAD_BYTES);
         assert_eq!(put.key, namespace.etcd_key(&IdNamespace::request_id(42)));
     }
 
     #[test]
-    fn append_concatenates_messages() {
+    fn names_vary_and_some_recur() {
         let namespace = IdNamespace(0);
-        let template = RequestTemplate::new(&namespace.put_request(), namespace);
-        let mut both = Vec::new();
-        template.append(1, &mut both);
-        template.append(2, &mut both);
-        assert_eq!(both, [template.body(1), template.body(2)].concat());
-        assert_eq!(both.len(), 2 * template.len());
+        let template = RequestTemplate::new(&namespace.announce_request(true), namespace);
+        let mut names = BTreeSet::new();
+        for number in 0..5_000 {
+            let request = pb::AnnounceRequest::decode(template.body(number..number + 1)).unwrap();
+            for party in request.announcement.unwrap().manifest.unwrap().parties {
+                let Some(pb::party::Identity::Value(name)) = party.identity else {
+                    panic!("{party:?}");
+                };
+                names.insert(name);
+            }
+        }
+        assert!((8_000..9_500).contains(&names.len()), "{}", names.len());
     }
 }

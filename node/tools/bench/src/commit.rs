@@ -20,9 +20,30 @@ use super::stages;
 use super::system::{System, SystemKind};
 use crate::args::{ClientArgs, CommitArgs, PaceArgs};
 
+/// The content of one unary call.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Write {
+    /// One announcement, with an importer and an exporter if `parties` is set.
+    Announce { parties: bool },
+    /// One put to etcd.
+    Put,
+    /// An etcd transaction with this many puts.
+    Txn(u32),
+}
+
+impl Write {
+    /// Returns the call that sends one write to a system of this kind.
+    pub(super) fn single(kind: SystemKind, parties: bool) -> Self {
+        match kind {
+            SystemKind::Portcullis => Self::Announce { parties },
+            SystemKind::Etcd => Self::Put,
+        }
+    }
+}
+
 /// Generates unique write requests for unary calls.
 pub(super) struct WriteWorkload {
-    kind: SystemKind,
+    write: Write,
     pub(super) namespace: IdNamespace,
     template: RequestTemplate,
     next_number: Cell<u64>,
@@ -30,23 +51,21 @@ pub(super) struct WriteWorkload {
 
 impl WriteWorkload {
     /// Creates a workload with a new random ID namespace.
-    pub(super) fn new(kind: SystemKind) -> Self {
-        Self::with_parties(kind, false)
-    }
-
-    /// Like `new`, but adds an importer and an exporter to each announcement if `parties` is set.
-    fn with_parties(kind: SystemKind, parties: bool) -> Self {
+    pub(super) fn new(write: Write) -> Self {
         let namespace = IdNamespace::random();
+        let template = match write {
+            Write::Announce { parties } => RequestTemplate::new(&namespace.announce_request(parties), namespace),
+            Write::Put => RequestTemplate::new(&namespace.put_request(), namespace),
+            Write::Txn(_) => {
+                let request_put = Some(namespace.put_request());
+                let success = vec![etcd::RequestOp { request_put }];
+                RequestTemplate::new(&etcd::TxnRequest { success }, namespace)
+            }
+        };
         Self {
-            kind,
+            write,
             namespace,
-            template: match kind {
-                SystemKind::Portcullis if parties => {
-                    RequestTemplate::new(&namespace.announce_request_with_parties(), namespace)
-                }
-                SystemKind::Portcullis => RequestTemplate::new(&namespace.announce_request(), namespace),
-                SystemKind::Etcd => RequestTemplate::new(&namespace.put_request(), namespace),
-            },
+            template,
             next_number: Cell::new(0),
         }
     }
@@ -59,33 +78,46 @@ impl WriteWorkload {
 
 impl UnaryWorkload for WriteWorkload {
     fn path(&self) -> PathAndQuery {
-        PathAndQuery::from_static(match self.kind {
-            SystemKind::Portcullis => "/portcullis.v1.InspectionService/Announce",
-            SystemKind::Etcd => "/etcdserverpb.KV/Put",
+        PathAndQuery::from_static(match self.write {
+            Write::Announce { .. } => "/portcullis.v1.InspectionService/Announce",
+            Write::Put => "/etcdserverpb.KV/Put",
+            Write::Txn(_) => "/etcdserverpb.KV/Txn",
         })
     }
 
     fn next_request(&self) -> Bytes {
-        let number = self.next_number.get();
-        self.next_number.set(number + 1);
-        self.template.body(number)
+        let first = self.next_number.get();
+        self.next_number.set(first + self.batch_size());
+        self.template.body(first..self.next_number.get())
+    }
+
+    fn batch_size(&self) -> u64 {
+        match self.write {
+            Write::Announce { .. } | Write::Put => 1,
+            Write::Txn(puts) => u64::from(puts),
+        }
     }
 
     fn check(&self, response: Bytes) -> Result<(), String> {
-        match self.kind {
-            SystemKind::Portcullis => {
-                let response = pb::AnnounceResponse::decode(response).map_err(|error| error.to_string())?;
-                check_newly_written(&response)
+        let is_written = match self.write {
+            Write::Announce { .. } => return check_newly_written(&decode(response)?),
+            Write::Put => {
+                let response: etcd::PutResponse = decode(response)?;
+                response.header.is_some_and(|header| header.revision > 0)
             }
-            SystemKind::Etcd => {
-                let response = etcd::PutResponse::decode(response).map_err(|error| error.to_string())?;
-                let revision = response.header.map_or(0, |header| header.revision);
-                (revision > 0)
-                    .then_some(())
-                    .ok_or_else(|| "the put response has no revision".to_owned())
+            Write::Txn(puts) => {
+                let response: etcd::TxnResponse = decode(response)?;
+                response.succeeded && response.responses.len() == puts as usize
             }
-        }
+        };
+        is_written
+            .then_some(())
+            .ok_or_else(|| "etcd's response does not confirm every put".to_owned())
     }
+}
+
+fn decode<M: Message + Default>(response: Bytes) -> Result<M, String> {
+    M::decode(response).map_err(|error| error.to_string())
 }
 
 /// Checks that the announcement was new and was written to the log.
@@ -117,7 +149,8 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &Co
                     harness.systems[index].kind.name()
                 ));
                 let system = &mut harness.systems[index];
-                rounds.push(run_round(system, *clients, &args.client, &args.pace, args.rate, args.parties).await?);
+                let write = Write::single(system.kind, args.parties);
+                rounds.push(run_round(system, *clients, &args.client, &args.pace, args.rate, write).await?);
                 harness.advance_progress();
             }
         }
@@ -145,7 +178,7 @@ pub(super) async fn run_round(
     client: &ClientArgs,
     pace: &PaceArgs,
     rate: Option<f64>,
-    parties: bool,
+    write: Write,
 ) -> anyhow::Result<Round> {
     let leader = system.wait_for_leader().await?;
     let load = UnaryLoad {
@@ -155,8 +188,8 @@ pub(super) async fn run_round(
         duration: Duration::from_secs_f64(pace.seconds / f64::from(pace.rounds)),
         rate,
     };
-    let workload = Rc::new(WriteWorkload::with_parties(system.kind, parties));
-    let meter = CpuMeter::start(system.cpu_time());
+    let workload = Rc::new(WriteWorkload::new(write));
+    let meter = CpuMeter::start(system);
     let tally = load.run(workload.clone()).await?;
-    Ok(meter.finish(tally, workload.next_number.get(), system.cpu_time()))
+    meter.finish(system, tally, workload.next_number.get()).await
 }

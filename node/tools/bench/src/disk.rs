@@ -1,4 +1,4 @@
-//! Measures the raw latency of small synced disk writes. Every commit needs at least one such write.
+//! Measures the disk: the size of a directory, and the raw latency of the small synced writes that every commit needs.
 
 use std::io;
 use std::os::unix::fs::FileExt;
@@ -118,6 +118,21 @@ impl DiskProbe {
             .map_err(|_| anyhow::anyhow!("the disk probe thread panicked"))?;
         max_latency.context("probing the disk")
     }
+}
+
+/// Returns the total size of all files under `dir`, in bytes.
+pub(super) fn dir_size(dir: &Path) -> anyhow::Result<u64> {
+    let mut bytes = 0;
+    for entry in std::fs::read_dir(dir).with_context(|| format!("reading {}", dir.display()))? {
+        let entry = entry?;
+        let meta = entry.metadata()?;
+        bytes += if meta.is_dir() {
+            dir_size(&entry.path())?
+        } else {
+            meta.len()
+        };
+    }
+    Ok(bytes)
 }
 
 #[cfg(test)]

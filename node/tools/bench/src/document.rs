@@ -13,6 +13,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
+use clap::ValueEnum as _;
 use portcullis_client::{call, channel};
 use portcullis_command::failure::Exit;
 use portcullis_command::global::{GlobalOptions, print_document};
@@ -24,7 +25,7 @@ use portcullis_domain::selection::SelectionPolicy;
 use portcullis_edifact::{Action, ReadOptions};
 use portcullis_local::cluster::{Cluster, ClusterSpec};
 use portcullis_local::simulated_port::{
-    CALL_TIMEOUT, Nodes, SimulatedPort, WatchedEvent, demo_context, follow_log, start_devices,
+    CALL_TIMEOUT, Nodes, SimulatedPort, WatchedEvent, demo_context, demo_lanes, follow_log, start_devices,
 };
 use portcullis_proto::v1 as pb;
 use portcullis_server::clock::unix_ms;
@@ -37,10 +38,11 @@ use tokio_util::sync::CancellationToken;
 
 pub(super) use self::manifests::GOODS;
 use self::manifests::traders;
+use super::catch_up::cpu_time_when_caught_up;
 use super::harness::Harness;
 use super::inspect::{LANE_CYCLE_S, LANE_HEADROOM, announce_all, wait_for_actor_placement};
 use super::system::{System, SystemKind};
-use crate::args::DocumentBenchArgs;
+use crate::args::{DocumentBenchArgs, DocumentFormat};
 
 const LANES: u32 = 8;
 /// Number of passes (scans of one container on a lane) measured before the document is sent.
@@ -65,8 +67,11 @@ struct Measurement {
     call_s: f64,
     /// Time until the last container is selected.
     selected_s: f64,
+    selected_per_s: f64,
     /// CPU time of all nodes during `selected_s`, including lane work.
     server_cpu_s: Option<f64>,
+    /// The same until every projection has caught up.
+    caught_up_cpu_s: Option<f64>,
     /// Time to resend the same files.
     repeat_s: f64,
     lanes_before: PassLatency,
@@ -136,26 +141,18 @@ pub(super) async fn run(global: &GlobalOptions, args: &DocumentBenchArgs) -> any
     let cluster_args = &args.bed;
     ensure!(!cluster_args.tls, "bench document does not support --tls");
     ensure!(args.rate <= 100.0, "--rate: at most 100 containers per second");
-    let with_manifest = |content: Vec<u8>| {
-        let manifest = manifest_for(&content).map(String::into_bytes);
-        Vec::from_iter([content].into_iter().chain(manifest))
-    };
     let runs = match &args.file {
         Some(file) => {
             let content = std::fs::read(file).with_context(|| format!("--file: reading {}", file.display()))?;
             vec![("file", with_manifest(content))]
         }
-        None => vec![
-            (
-                "plan-and-list",
-                with_manifest(generated_plan(args.containers).into_bytes()),
-            ),
-            ("cuscar", vec![manifests::cuscar(args.containers as usize).into_bytes()]),
-            (
-                "asycuda",
-                vec![manifests::asycuda(args.containers as usize).into_bytes()],
-            ),
-        ],
+        None => {
+            let formats = args
+                .format
+                .as_ref()
+                .map_or(DocumentFormat::value_variants(), std::slice::from_ref);
+            Vec::from_iter(formats.iter().map(|format| generated_files(*format, args.containers)))
+        }
     };
     let (mut results, mut machine) = (Vec::new(), None);
     for (format, files) in runs {
@@ -193,7 +190,23 @@ pub(super) async fn run(global: &GlobalOptions, args: &DocumentBenchArgs) -> any
     Ok(Exit::Ok.into())
 }
 
+/// Returns the name of a format, and the files of a generated vessel in it.
+fn generated_files(format: DocumentFormat, containers: u32) -> (&'static str, Vec<Vec<u8>>) {
+    match format {
+        DocumentFormat::PlanAndList => ("plan-and-list", with_manifest(generated_plan(containers).into_bytes())),
+        DocumentFormat::Cuscar => ("cuscar", vec![manifests::cuscar(containers as usize).into_bytes()]),
+        DocumentFormat::Asycuda => ("asycuda", vec![manifests::asycuda(containers as usize).into_bytes()]),
+    }
+}
+
+/// Returns a file, followed by a manifest if it needs one.
+fn with_manifest(content: Vec<u8>) -> Vec<Vec<u8>> {
+    let manifest = manifest_for(&content).map(String::into_bytes);
+    Vec::from_iter([content].into_iter().chain(manifest))
+}
+
 fn summary_lines(measured: &Measurement) -> Vec<(&'static str, String)> {
+    let format_cpu = |cpu: Option<f64>| cpu.map(|cpu| format!("{cpu:.1} s")).unwrap_or_default();
     let format_latency = |latency: &PassLatency| {
         format!(
             "{} passes, median {} ms, longest {} ms",
@@ -211,13 +224,9 @@ fn summary_lines(measured: &Measurement) -> Vec<(&'static str, String)> {
         ("watch list", format!("{} entries", measured.list_entries)),
         ("response after", format!("{:.2} s", measured.call_s)),
         ("all selected after", format!("{:.2} s", measured.selected_s)),
-        (
-            "nodes' CPU time",
-            measured
-                .server_cpu_s
-                .map(|cpu| format!("{cpu:.1} s"))
-                .unwrap_or_default(),
-        ),
+        ("selected per second", format!("{:.0}", measured.selected_per_s)),
+        ("nodes' CPU time", format_cpu(measured.server_cpu_s)),
+        ("until caught up", format_cpu(measured.caught_up_cpu_s)),
         ("sent again", format!("{:.2} s", measured.repeat_s)),
         ("lanes before", format_latency(&measured.lanes_before)),
         ("lanes meanwhile", format_latency(&measured.lanes_during)),
@@ -240,17 +249,14 @@ async fn measure(
         tls: false,
         dir: harness.dir().to_owned(),
         nodes: args.bed.nodes,
-        lanes: LANES,
-        outfit: SensorSet::Basic,
+        lanes: demo_lanes(LANES, SensorSet::Basic)?,
         port: 0,
         clock,
         // Keep the production timeouts for failure detection.
         hasty: false,
         set: args.bed.set.clone(),
     })?;
-    harness
-        .systems
-        .push(System::from_servers(SystemKind::Portcullis, nodes));
+    harness.add_system(System::from_servers(SystemKind::Portcullis, nodes), &args.bed)?;
     let system = &mut harness.systems[0];
     system.start().await?;
     let addresses: Vec<String> = system.addresses.values().cloned().collect();
@@ -329,12 +335,11 @@ async fn measure(
             timings.record_next_event(&mut events).await?;
         }
     }
-    let server_cpu_s = system
-        .cpu_time()
-        .zip(cpu_before)
-        .map(|(after, before)| after.saturating_sub(before).as_secs_f64());
-    let (repeated, repeat_s) = send("document-again").await?;
     traffic.abort();
+    let [server_cpu_s, caught_up_cpu_s] = [system.cpu_time(), cpu_time_when_caught_up(system).await?]
+        .map(|cpu_after| Some(cpu_after?.saturating_sub(cpu_before?).as_secs_f64()));
+    let selected_s = (last_selected_at - sent_at) as f64 / speed / 1000.0;
+    let (repeated, repeat_s) = send("document-again").await?;
     let mut repeated = repeated.iter().filter_map(|response| response.counts);
     ensure!(
         repeated.all(|counts| counts.announced + counts.amended + counts.withdrawn == 0),
@@ -346,8 +351,10 @@ async fn measure(
         containers,
         list_entries,
         call_s,
-        selected_s: (last_selected_at - sent_at) as f64 / speed / 1000.0,
+        selected_s,
+        selected_per_s: containers as f64 / selected_s,
         server_cpu_s,
+        caught_up_cpu_s,
         repeat_s,
         lanes_before: timings.pass_latency(0..=sent_at, speed),
         lanes_during: timings.pass_latency(sent_at + 1..=last_selected_at, speed),

@@ -95,7 +95,7 @@ async fn measure_system(
     }
     result.set_max_disk_latency(disk_probe.finish()?);
     let system = &mut harness.systems[index];
-    let (_, first_error) = writers.failed_attempts();
+    let first_error = writers.first_failure();
     let written = writers.stop(DRAIN_TIMEOUT).await;
     result.failed = written.abandoned;
     // Failed attempts are expected after a kill, so report the error only if a request never succeeded.

@@ -6,7 +6,6 @@
 
 mod calendar;
 mod messages;
-mod metrics;
 pub(super) mod node;
 mod recovery;
 mod results;
@@ -24,13 +23,14 @@ use portcullis_command::global::{GlobalOptions, print_document};
 use serde_json::json;
 
 use self::calendar::Calendar;
-use self::metrics::Metrics;
 use self::node::NodeRunner;
-use self::results::{Row, table};
+use self::results::{Row, STEADY_FROM_DAY, table};
 use self::traffic::Traffic;
+use super::catch_up::cpu_time_when_caught_up;
 use super::cpu;
+use super::disk::dir_size;
 use super::harness::Harness;
-use super::restart::dir_size;
+use super::metrics::Metrics;
 use crate::args::VisitsBenchArgs;
 
 /// Maximum number of visits averaged on each side of a measurement point.
@@ -56,13 +56,19 @@ pub(super) async fn run(global: &GlobalOptions, args: &VisitsBenchArgs) -> anyho
     let measured = Harness::run(args.dir.as_deref(), async |harness| {
         Ok((measure(harness, args).await?, harness.machine.clone()))
     });
-    let Some((rows, machine)) = measured.await? else {
+    let Some((rows, mut machine)) = measured.await? else {
         return Ok(Exit::Interrupted.into());
     };
-    let ratios = results::ratios(&rows);
+    let base = results::first_steady(&rows).unwrap_or_else(|| {
+        machine.warnings.push(format!(
+            "no size before the last reaches day {STEADY_FROM_DAY} of --per-day, so the ratios compare a node that erases nothing yet"
+        ));
+        0
+    });
+    let (ratios, base_visits) = (results::ratios(&rows[base..]), rows[base].visits);
     let format_ratio = |ratio: Option<f64>| {
         ratio.map_or("not measurable here".to_owned(), |ratio| {
-            format!("{ratio:.2} times, last size against first")
+            format!("{ratio:.2} times, last size against {base_visits}")
         })
     };
     let mut summary = Vec::from(ratios.map(|(_, title, ratio)| (title, format_ratio(ratio))));
@@ -76,7 +82,7 @@ pub(super) async fn run(global: &GlobalOptions, args: &VisitsBenchArgs) -> anyho
     );
     summary.extend(machine.summary_lines());
     let program = args.program.as_deref().map(Path::to_string_lossy);
-    let mut document = json!({ "results": &rows, "program": program, "machine": &machine });
+    let mut document = json!({ "results": &rows, "ratios_from": base_visits, "program": program, "machine": &machine });
     for (key, _, ratio) in ratios {
         document[key] = json!(ratio);
     }
@@ -144,15 +150,15 @@ async fn measure(harness: &mut Harness, args: &VisitsBenchArgs) -> anyhow::Resul
         let visits_after_batch = visits_before_batch + args.batch;
         // At the edges of a window, wait for background work to finish, so that its cost counts towards the visits that
         // caused it.
-        if rows
-            .iter()
-            .any(|row| [row.window.start, row.window.end].contains(&visits_after_batch))
-        {
-            harness.wait_until_idle().await;
-        }
-        let (after, snapshot) = (usage()?, newest_snapshot(&live_dir));
+        let is_edge = |row: &Row| [row.window.start, row.window.end].contains(&visits_after_batch);
+        let caught_up_cpu = match rows.iter().any(is_edge) {
+            true => cpu_time_when_caught_up(&mut harness.systems[0]).await?,
+            false => None,
+        };
+        let (mut after, snapshot) = (usage()?, newest_snapshot(&live_dir));
+        after.0 = caught_up_cpu.unwrap_or(after.0);
         let resident_mb = cpu::resident_mb(pid).context("the node has exited")?;
-        let mut is_scraped = false;
+        let mut is_scraped = caught_up_cpu.is_some();
         for row in rows.iter_mut().filter(|row| row.window.contains(&visits_before_batch)) {
             let visits = row.window.len() as f64;
             row.cpu_ms_per_visit += after.0.saturating_sub(before.0).as_secs_f64() * 1e3 / visits;

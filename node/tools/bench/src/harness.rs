@@ -12,9 +12,9 @@ use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use super::etcd;
 use super::machine::Machine;
 use super::system::{System, SystemKind};
+use super::{etcd, other_release};
 use crate::args::{ComparisonArgs, DEFAULT_NODES, NodesArgs, OtherSystem};
 
 /// The systems are idle when together they use less than this share of a core.
@@ -129,8 +129,8 @@ impl Harness {
     ) -> anyhow::Result<()> {
         if global.endpoints_given {
             anyhow::ensure!(
-                !args.tls && args.set.is_empty(),
-                "--tls and --set cannot configure a running cluster: omit them or --endpoint"
+                !args.tls && args.set.is_empty() && args.program.is_none(),
+                "--tls, --set and --program cannot configure a running cluster: omit them or --endpoint"
             );
             // `--beside` names a system to compare with. `--nodes` is then allowed, because it sets the size of that
             // system.
@@ -146,14 +146,15 @@ impl Harness {
             Some(OtherSystem::Etcd) => Some(System::etcd(&dir, &comparison.etcd, args.nodes, etcd_flags)?),
             None => None,
         };
-        self.systems.push(if global.endpoints_given {
+        let system = if global.endpoints_given {
             self.machine
                 .warnings
                 .push("the cluster was already running, so its hardware is unknown".to_owned());
             System::existing(&global.endpoints)
         } else {
             System::portcullis(&dir, args, enable_actors)?
-        });
+        };
+        self.add_system(system, args)?;
         self.systems.extend(other_system);
         for system in &mut self.systems {
             system.start().await?;
@@ -164,6 +165,16 @@ impl Harness {
         {
             self.machine.etcd = Some(format!("etcd {}", status.version));
         }
+        Ok(())
+    }
+
+    /// Adds a Portcullis cluster without starting it. Its nodes will run the binary that `args` names.
+    pub(super) fn add_system(&mut self, mut system: System, args: &NodesArgs) -> anyhow::Result<()> {
+        if let Some(program) = &args.program {
+            other_release::use_program(&mut system, program)?;
+            self.machine.nodes_program = Some(program.display().to_string());
+        }
+        self.systems.push(system);
         Ok(())
     }
 
@@ -202,7 +213,7 @@ impl Harness {
         }
     }
 
-    /// Waits until all systems finish background work, such as indexing, snapshots or compaction, which would slow the
+    /// Waits until all systems finish background work, such as snapshots or compaction, which would slow the
     /// next round. Gives up after [`IDLE_TIMEOUT`].
     pub(super) async fn wait_until_idle(&self) {
         let deadline = Instant::now() + IDLE_TIMEOUT;

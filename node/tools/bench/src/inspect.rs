@@ -10,7 +10,9 @@ use portcullis_command::global::GlobalOptions;
 use portcullis_config::PortClock;
 use portcullis_domain::id::{InspectionNo, Timestamp};
 use portcullis_local::cluster::{Cluster, ClusterSpec};
-use portcullis_local::simulated_port::{Nodes, SimulatedPort, WatchedEvent, announce, follow_log, start_devices};
+use portcullis_local::simulated_port::{
+    Nodes, SimulatedPort, WatchedEvent, announce, demo_lanes, follow_log, start_devices,
+};
 use portcullis_server::clock::unix_ms;
 use portcullis_simulator::SensorSet;
 use tokio::sync::mpsc;
@@ -125,8 +127,7 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &In
         tls: false,
         dir: harness.dir().to_owned(),
         nodes: cluster_args.nodes,
-        lanes: args.lanes,
-        outfit: SensorSet::Basic,
+        lanes: demo_lanes(args.lanes, SensorSet::Basic)?,
         port: 0,
         clock,
         // Keep the production timeouts for failure detection.
@@ -134,9 +135,7 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &In
         set: cluster_args.set.clone(),
     })?;
     let Cluster { nodes, lanes, keys, .. } = cluster;
-    harness
-        .systems
-        .push(System::from_servers(SystemKind::Portcullis, nodes));
+    harness.add_system(System::from_servers(SystemKind::Portcullis, nodes), &args.bed)?;
     let system = &mut harness.systems[0];
     system.start().await?;
     let nodes = Nodes::new(&system.addresses.values().cloned().collect::<Vec<_>>());

@@ -8,7 +8,7 @@ mod acknowledged_writes;
 pub mod args;
 mod audit;
 mod body;
-mod ceiling;
+mod catch_up;
 mod commit;
 mod cpu;
 mod cpu_meter;
@@ -18,24 +18,18 @@ mod etcd;
 mod failover;
 mod growth;
 mod grpc;
-mod handover;
 mod harness;
-mod history;
 mod images;
 mod inspect;
 mod instructions;
 mod kill_with_parent;
 mod load;
 mod machine;
-mod month;
-mod read;
+mod metrics;
+mod other_release;
 mod report;
-mod reporting;
-mod restart;
 mod scan;
 mod schedule;
-mod search;
-mod single_node;
 mod stages;
 mod standby;
 mod stream_load;
@@ -45,6 +39,7 @@ mod tally;
 mod visits;
 mod writers;
 
+use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::Context;
@@ -67,82 +62,46 @@ pub fn run(global: &GlobalOptions, command: BenchCommand) -> anyhow::Result<Exit
             to: parent_pid,
             command,
         } => kill_with_parent::run(parent_pid, &command).map(|never| match never {}),
-        BenchCommand::EchoServer { listen } => {
-            let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
-            runtime.block_on(ceiling::run_echo_server(listen))?;
-            // The thread reading standard input may block forever, so do not wait for it. All other work has finished.
-            runtime.shutdown_background();
-            Ok(ExitCode::SUCCESS)
-        }
-        BenchCommand::Audit(args) => {
-            let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-            runtime.block_on(audit::run(global, &args))
-        }
-        BenchCommand::Document(args) => {
-            let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-            runtime.block_on(LocalSet::new().run_until(document::run(global, &args)))
-        }
-        BenchCommand::Scan(args) => {
-            let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-            runtime.block_on(LocalSet::new().run_until(scan::run(global, &args)))
-        }
+        BenchCommand::Commit(args) => block_on(measure(global, args.bed.dir.as_deref(), async |harness| {
+            commit::run(harness, global, &args).await
+        })),
+        BenchCommand::Stream(args) => block_on(measure(global, args.bed.dir.as_deref(), async |harness| {
+            submit::run(harness, global, &args).await
+        })),
+        BenchCommand::Instructions(args) => block_on(measure(global, args.bed.dir.as_deref(), async |harness| {
+            Box::pin(instructions::run(harness, global, &args)).await
+        })),
+        BenchCommand::Failover(args) => block_on(measure(global, args.bed.dir.as_deref(), async |harness| {
+            failover::run(harness, global, &args).await
+        })),
+        BenchCommand::Inspect(args) => block_on(measure(global, args.bed.dir.as_deref(), async |harness| {
+            inspect::run(harness, global, &args).await
+        })),
+        BenchCommand::Audit(args) => block_on(audit::run(global, &args)),
+        BenchCommand::Document(args) => block_on(document::run(global, &args)),
+        BenchCommand::Scan(args) => block_on(scan::run(global, &args)),
         BenchCommand::Schedule(args) => schedule::run(global, &args),
-        BenchCommand::Visits(args) => {
-            let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-            runtime.block_on(growth::run(global, &args))
-        }
-        BenchCommand::Standby(args) => {
-            let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-            runtime.block_on(standby::run(global, &args))
-        }
-        BenchCommand::Month(args) => {
-            let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
-            runtime.block_on(month::run(global, &args))
-        }
-        BenchCommand::Report(args) => {
-            let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-            runtime.block_on(reporting::run(global, &args))
-        }
-        BenchCommand::Search(args) => {
-            let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-            runtime.block_on(search::run(global, &args))
-        }
-        command => {
-            // Use one thread, because the load generator competes with the servers for cores.
-            let runtime = tokio::runtime::Builder::new_current_thread()
-                .enable_all()
-                .build()
-                .context("starting")?;
-            runtime.block_on(LocalSet::new().run_until(measure(global, command)))
-        }
+        BenchCommand::Visits(args) => block_on(growth::run(global, &args)),
+        BenchCommand::Standby(args) => block_on(standby::run(global, &args)),
     }
 }
 
-async fn measure(global: &GlobalOptions, command: BenchCommand) -> anyhow::Result<ExitCode> {
-    // `bed` holds the options of the cluster under test.
-    let dir = match &command {
-        BenchCommand::Commit(args) => args.bed.dir.as_deref(),
-        BenchCommand::Stream(args) => args.bed.dir.as_deref(),
-        BenchCommand::Read(args) => args.bed.dir.as_deref(),
-        BenchCommand::Instructions(args) => args.bed.dir.as_deref(),
-        BenchCommand::Failover(args) => args.bed.dir.as_deref(),
-        BenchCommand::Handover(args) => args.bed.dir.as_deref(),
-        BenchCommand::Restart(args) => args.bed.dir.as_deref(),
-        BenchCommand::Inspect(args) => args.bed.dir.as_deref(),
-        BenchCommand::Ceiling(args) => args.dir.as_deref(),
-        BenchCommand::Month(_)
-        | BenchCommand::Document(_)
-        | BenchCommand::Scan(_)
-        | BenchCommand::Schedule(_)
-        | BenchCommand::Visits(_)
-        | BenchCommand::Standby(_)
-        | BenchCommand::Report(_)
-        | BenchCommand::Search(_)
-        | BenchCommand::Audit(_)
-        | BenchCommand::EchoServer { .. }
-        | BenchCommand::Tied { .. } => None,
-    };
-    let Some(report) = Harness::run(dir, async |harness| dispatch(harness, global, &command).await).await? else {
+/// Runs a benchmark on one thread, because the load generator competes with the servers for cores.
+fn block_on(benchmark: impl Future<Output = anyhow::Result<ExitCode>>) -> anyhow::Result<ExitCode> {
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()
+        .context("starting")?;
+    runtime.block_on(LocalSet::new().run_until(benchmark))
+}
+
+/// Runs a benchmark in `dir`, and prints its report.
+async fn measure(
+    global: &GlobalOptions,
+    dir: Option<&Path>,
+    benchmark: impl AsyncFnOnce(&mut Harness) -> anyhow::Result<Report>,
+) -> anyhow::Result<ExitCode> {
+    let Some(report) = Harness::run(dir, benchmark).await? else {
         return Ok(Exit::Interrupted.into());
     };
     print_document(global, || report.to_json(), |layout| report.to_text(layout))?;
@@ -155,51 +114,4 @@ async fn measure(global: &GlobalOptions, command: BenchCommand) -> anyhow::Resul
         Exit::VerificationFailed
     }
     .into())
-}
-
-async fn dispatch(harness: &mut Harness, global: &GlobalOptions, command: &BenchCommand) -> anyhow::Result<Report> {
-    match command {
-        BenchCommand::Commit(args) => {
-            let mut report = commit::run(harness, global, args).await?;
-            if args.ceilings {
-                let rows = ceiling::measure_rows(harness, &args.clients, args.client.connections, &args.pace).await?;
-                report.rows.extend_load_rows(rows);
-            }
-            Ok(report)
-        }
-        BenchCommand::Stream(args) => {
-            let mut report = submit::run(harness, global, args).await?;
-            if args.ceilings {
-                let rows = ceiling::measure_rows(harness, &[args.window], args.streams, &args.pace).await?;
-                report.rows.extend_load_rows(rows);
-            }
-            Ok(report)
-        }
-        BenchCommand::Read(args) => read::run(harness, global, args).await,
-        BenchCommand::Instructions(args) => Box::pin(instructions::run(harness, global, args)).await,
-        BenchCommand::Failover(args) => failover::run(harness, global, args).await,
-        BenchCommand::Handover(args) => handover::run(harness, global, args).await,
-        BenchCommand::Restart(args) => restart::run(harness, global, args).await,
-        BenchCommand::Inspect(args) => inspect::run(harness, global, args).await,
-        BenchCommand::Ceiling(args) => {
-            anyhow::ensure!(
-                !global.endpoints_given,
-                "bench ceiling uses no cluster: omit --endpoint"
-            );
-            ceiling::run(harness, args).await
-        }
-        BenchCommand::Month(_)
-        | BenchCommand::Document(_)
-        | BenchCommand::Scan(_)
-        | BenchCommand::Schedule(_)
-        | BenchCommand::Visits(_)
-        | BenchCommand::Standby(_)
-        | BenchCommand::Report(_)
-        | BenchCommand::Search(_)
-        | BenchCommand::Audit(_)
-        | BenchCommand::EchoServer { .. }
-        | BenchCommand::Tied { .. } => {
-            unreachable!("these commands are dispatched by `run`")
-        }
-    }
 }

@@ -26,6 +26,8 @@ pub(super) trait UnaryWorkload {
     fn path(&self) -> PathAndQuery;
     /// Returns the next encoded request. Write workloads never repeat a request.
     fn next_request(&self) -> Bytes;
+    /// Returns the number of commands per request.
+    fn batch_size(&self) -> u64;
     /// Validates an encoded response.
     ///
     /// # Errors
@@ -87,7 +89,7 @@ impl UnaryLoad<'_> {
         let mut tally = tally.take();
         if outstanding.get() > 0 {
             let error = format!("no response within {} s after the run ended", DRAIN_TIMEOUT.as_secs());
-            tally.record_failure(outstanding.get(), error);
+            tally.record_failure(outstanding.get() * workload.batch_size(), error);
         }
         if tally.successes() == 0 {
             bail!("no request succeeded: {}", tally.first_failure());
@@ -104,7 +106,7 @@ async fn run_client(
     mut schedule: Option<SendSchedule>,
 ) {
     let until = tally.borrow().until;
-    let path = workload.path();
+    let (path, batch_size) = (workload.path(), workload.batch_size());
     loop {
         let due = match &mut schedule {
             None => Instant::now(),
@@ -131,9 +133,9 @@ async fn run_client(
             Err(status) => Err(status.to_string()),
         };
         match response {
-            Ok(()) => tally.borrow_mut().record_success(due, received_at, 1),
+            Ok(()) => tally.borrow_mut().record_success(due, received_at, batch_size),
             Err(error) => {
-                tally.borrow_mut().record_failure(1, error);
+                tally.borrow_mut().record_failure(batch_size, error);
                 sleep(FAILURE_BACKOFF).await;
             }
         }

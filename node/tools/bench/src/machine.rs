@@ -22,6 +22,9 @@ pub(super) struct Machine {
     fdatasync_p99_us: u64,
     program: String,
     rustc: &'static str,
+    /// The binary of the nodes, if it is not this one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) nodes_program: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) etcd: Option<String>,
     /// The one-minute load average at the start, which reveals competing work.
@@ -76,6 +79,7 @@ impl Machine {
                 }
             ),
             rustc: env!("BUILT_WITH"),
+            nodes_program: None,
             etcd: None,
             load_average,
             warnings,
@@ -100,6 +104,7 @@ impl Machine {
                 ),
             ),
             ("program", format!("{}, {}", self.program, self.rustc)),
+            ("nodes' binary", self.nodes_program.clone().unwrap_or_default()),
             ("compared with", self.etcd.clone().unwrap_or_default()),
             ("warning", self.warnings.join("; ")),
         ]

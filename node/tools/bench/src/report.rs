@@ -31,12 +31,15 @@ pub(super) struct LoadResult {
     /// The error of the first failed request.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) first_failure: Option<String>,
-    /// Total server CPU time per command, in microseconds.
+    /// Total server CPU time per command until the servers have caught up, in microseconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) server_cpu_us: Option<f64>,
     /// Load generator CPU time per command, in microseconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) load_cpu_us: Option<f64>,
+    /// Time from the end of the load until the servers have caught up.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) catch_up_s: Option<f64>,
 }
 
 /// The Portcullis result divided by the baseline's.
@@ -47,9 +50,11 @@ pub(super) struct Ratio {
     pub(super) ops_per_s: f64,
     pub(super) p50: f64,
     pub(super) p99: f64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) server_cpu: Option<f64>,
 }
 
-/// How long writes paused during one system's failovers or leadership transfers.
+/// How long writes paused during one system's failovers.
 #[derive(Debug, Clone, Serialize)]
 pub(super) struct PauseResult {
     pub(super) system: String,
@@ -66,8 +71,7 @@ pub(super) struct PauseResult {
     pub(super) acked_lost: u64,
     /// Requests that took effect more than once.
     pub(super) applied_twice: u64,
-    /// For leadership transfers, the number of failed attempts. For failovers, the number of requests that never
-    /// succeeded.
+    /// The number of requests that never succeeded.
     pub(super) failed: u64,
     pub(super) replicas_agree: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -76,37 +80,14 @@ pub(super) struct PauseResult {
     pauses: Vec<Duration>,
 }
 
-/// The result of starting nodes with a long history.
-#[derive(Debug, Clone, Serialize)]
-pub(super) struct RestartResult {
-    pub(super) system: String,
-    pub(super) mode: String,
-    /// The number of closed inspections in the history.
-    pub(super) closed: u64,
-    pub(super) entries: u64,
-    /// Size of a node's data directory at startup.
-    pub(super) folder_mb: f64,
-    /// Time from process start until a linearizable read and a write both succeed.
-    pub(super) serve_s: f64,
-    /// Time from the start of an empty node until it has caught up.
-    pub(super) catch_up_s: f64,
-    /// `folder_mb` divided by `catch_up_s`, in MB (10^6 bytes) per second.
-    pub(super) catch_up_mb_per_s: f64,
-    /// The highest peak resident memory of any node.
-    pub(super) rss_mb: f64,
-    pub(super) replicas_agree: bool,
-}
-
 /// The result rows of a benchmark.
 #[derive(Debug, Clone, Serialize)]
 #[serde(untagged)]
 pub(super) enum Results {
     /// Throughput and latency.
     Load(Vec<LoadResult>),
-    /// Write pauses during failovers or leadership transfers.
+    /// Write pauses during failovers.
     Pauses(Vec<PauseResult>),
-    /// Startup and catch-up times.
-    Restarts(Vec<RestartResult>),
 }
 
 /// The result of one round: request statistics, and the CPU time per command of the servers and the load generator.
@@ -114,6 +95,7 @@ pub(super) struct Round {
     pub(super) tally: Tally,
     pub(super) server_cpu_us: Option<f64>,
     pub(super) load_cpu_us: Option<f64>,
+    pub(super) catch_up_s: Option<f64>,
 }
 
 /// The complete output of a benchmark.
@@ -134,6 +116,7 @@ impl Round {
             tally,
             server_cpu_us: None,
             load_cpu_us: None,
+            catch_up_s: None,
         }
     }
 }
@@ -198,23 +181,6 @@ impl PauseResult {
     }
 }
 
-impl RestartResult {
-    pub(super) fn new(closed: u64, entries: u64, bytes: u64) -> Self {
-        Self {
-            system: "portcullis".to_owned(),
-            mode: "restart".to_owned(),
-            closed,
-            entries,
-            folder_mb: round_to_tenth(bytes as f64 / 1e6),
-            serve_s: 0.0,
-            catch_up_s: 0.0,
-            catch_up_mb_per_s: 0.0,
-            rss_mb: 0.0,
-            replicas_agree: false,
-        }
-    }
-}
-
 impl Results {
     /// Appends load results. Does nothing for the other variants.
     pub(super) fn extend_load_rows(&mut self, rows: impl IntoIterator<Item = LoadResult>) {
@@ -227,7 +193,6 @@ impl Results {
         match self {
             Self::Load(results) => load_table(results, layout),
             Self::Pauses(results) => pause_table(results, layout),
-            Self::Restarts(results) => restart_table(results, layout),
         }
     }
 }
@@ -258,6 +223,7 @@ impl LoadResult {
                 .map(|round| round.tally.first_failure().to_owned()),
             server_cpu_us: median_of(&|round| round.server_cpu_us).map(round_to_tenth),
             load_cpu_us: median_of(&|round| round.load_cpu_us).map(round_to_tenth),
+            catch_up_s: median_of(&|round| round.catch_up_s).map(round_to_tenth),
         }
     }
 }
@@ -272,6 +238,7 @@ impl Ratio {
             ops_per_s: divide(ours.ops_per_s, other.ops_per_s),
             p50: divide(ours.p50_us as f64, other.p50_us as f64),
             p99: divide(ours.p99_us as f64, other.p99_us as f64),
+            server_cpu: ours.server_cpu_us.zip(other.server_cpu_us).map(|(a, b)| divide(a, b)),
         }
     }
 }
@@ -305,16 +272,18 @@ impl Report {
 }
 
 fn ratio_table(ratios: &[Ratio], layout: Layout) -> String {
-    const COLUMNS: [Column<'_>; 5] = [
+    const COLUMNS: [Column<'_>; 6] = [
         Column::key("PORTCULLIS / OTHER"),
         Column::key("CLIENTS").numeric(),
         Column::key("PER SECOND").numeric(),
         Column::main("P50").numeric(),
         Column::main("P99").numeric(),
+        Column::main("SERVER CPU").numeric(),
     ];
     let rows = ratios.iter().map(|ratio| {
         let [rate, p50, p99] = [ratio.ops_per_s, ratio.p50, ratio.p99].map(|value| format!("{value:.2}"));
-        vec![ratio.mode.clone(), ratio.clients.to_string(), rate, p50, p99]
+        let cpu = ratio.server_cpu.map_or(String::new(), |value| format!("{value:.2}"));
+        vec![ratio.mode.clone(), ratio.clients.to_string(), rate, p50, p99, cpu]
     });
     layout.table(&COLUMNS, rows.collect())
 }
@@ -325,7 +294,7 @@ fn format_ms(us: u64) -> String {
 }
 
 fn load_table(results: &[LoadResult], layout: Layout) -> String {
-    const COLUMNS: [Column<'_>; 11] = [
+    const COLUMNS: [Column<'_>; 12] = [
         Column::key("SYSTEM"),
         Column::key("MODE"),
         Column::key("CLIENTS").numeric(),
@@ -337,6 +306,7 @@ fn load_table(results: &[LoadResult], layout: Layout) -> String {
         Column::extra("BATCH").numeric(),
         Column::extra("SERVER CPU US").numeric(),
         Column::extra("CLIENT CPU US").numeric(),
+        Column::extra("CATCH-UP S").numeric(),
     ];
     let or_dash = |value: Option<f64>| value.map_or("-".to_owned(), |value| format!("{value:.1}"));
     let rows = results.iter().map(|result| {
@@ -352,6 +322,7 @@ fn load_table(results: &[LoadResult], layout: Layout) -> String {
             result.batch.to_string(),
             or_dash(result.server_cpu_us),
             or_dash(result.load_cpu_us),
+            or_dash(result.catch_up_s),
         ]
     });
     let mut lines = vec![layout.table(&COLUMNS, rows.collect())];
@@ -426,30 +397,6 @@ fn pause_table(results: &[PauseResult], layout: Layout) -> String {
     layout.table(&COLUMNS, rows.collect())
 }
 
-fn restart_table(results: &[RestartResult], layout: Layout) -> String {
-    const COLUMNS: [Column<'_>; 7] = [
-        Column::key("INSPECTIONS").numeric(),
-        Column::key("READY AFTER S").numeric(),
-        Column::key("CAUGHT UP AFTER S").numeric(),
-        Column::main("MEMORY MB").numeric(),
-        Column::extra("FOLDER MB").numeric(),
-        Column::extra("CATCH-UP MB/S").numeric(),
-        Column::extra("LOG ENTRIES").numeric(),
-    ];
-    let rows = results.iter().map(|result| {
-        vec![
-            result.closed.to_string(),
-            format!("{:.2}", result.serve_s),
-            format!("{:.2}", result.catch_up_s),
-            format!("{:.1}", result.rss_mb),
-            format!("{:.1}", result.folder_mb),
-            format!("{:.1}", result.catch_up_mb_per_s),
-            result.entries.to_string(),
-        ]
-    });
-    layout.table(&COLUMNS, rows.collect())
-}
-
 /// Returns the median, averaging the two middle values if the count is even.
 fn median(mut values: Vec<f64>) -> Option<f64> {
     values.sort_by(f64::total_cmp);
@@ -480,6 +427,7 @@ mod tests {
             first_failure: Some("no answer".to_owned()),
             server_cpu_us: Some(65.2),
             load_cpu_us: None,
+            catch_up_s: None,
         };
         let expected = "\
 SYSTEM      MODE    CLIENTS  PER SECOND  P50 MS  P99 MS  FAILED  MAX MS  BATCH

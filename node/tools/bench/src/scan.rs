@@ -17,7 +17,7 @@ use portcullis_command::time;
 use portcullis_config::PortClock;
 use portcullis_gateway::scanner::watch;
 use portcullis_local::cluster::{Cluster, ClusterSpec};
-use portcullis_local::simulated_port::{Nodes, TERMINAL, demo_context};
+use portcullis_local::simulated_port::{Nodes, TERMINAL, demo_context, demo_lanes};
 use portcullis_proto::v1 as pb;
 use portcullis_scans::scan_file::Scan;
 use portcullis_simulator::SensorSet;
@@ -25,11 +25,11 @@ use serde::Serialize;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
+use super::disk::dir_size;
 use super::document::activate_selective_policy;
 use super::harness::Harness;
 use super::images::list_images;
 use super::inspect::wait_for_actor_placement;
-use super::restart::dir_size;
 use super::system::{System, SystemKind};
 use crate::args::ScanBenchArgs;
 
@@ -158,17 +158,14 @@ async fn measure(harness: &mut Harness, args: &ScanBenchArgs, images: &[PathBuf]
         tls: false,
         dir: harness.dir().to_owned(),
         nodes: args.bed.nodes,
-        lanes: 1,
-        outfit: SensorSet::Basic,
+        lanes: demo_lanes(1, SensorSet::Basic)?,
         port: 0,
         clock: PortClock::REAL,
         // Keep the production timeout for declaring a node down.
         hasty: false,
         set: args.bed.set.clone(),
     })?;
-    harness
-        .systems
-        .push(System::from_servers(SystemKind::Portcullis, nodes));
+    harness.add_system(System::from_servers(SystemKind::Portcullis, nodes), &args.bed)?;
     harness.systems[0].start().await?;
     let addresses = Vec::from_iter(harness.systems[0].addresses.values().cloned());
     let nodes = Nodes::new(&addresses);

@@ -19,14 +19,15 @@ use portcullis_local::link::Link;
 use portcullis_local::process::Server;
 use portcullis_local::simulated_port::{TERMINAL, demo_context};
 use portcullis_proto::v1 as pb;
+use prost::Message as _;
 use serde::Serialize;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
-use super::body::IdNamespace;
+use super::body::{IdNamespace, RequestTemplate};
 use super::harness::Harness;
-use super::restart::wait_for_status;
-use super::system::{System, SystemKind};
+use super::other_release::find_program;
+use super::system::{System, SystemKind, wait_for_status};
 use crate::args::StandbyBenchArgs;
 
 const VOTER: u64 = 1;
@@ -64,9 +65,7 @@ pub(super) async fn run(global: &GlobalOptions, args: &StandbyBenchArgs) -> anyh
         "bench standby starts its own nodes: omit --endpoint"
     );
     let program = match &args.program {
-        Some(path) => path
-            .canonicalize()
-            .with_context(|| format!("--program: finding {}", path.display()))?,
+        Some(path) => find_program(path)?,
         None => std::env::current_exe().context("locating the portcullis binary")?,
     };
     let measured = Harness::run(args.dir.as_deref(), async |harness| {
@@ -196,12 +195,15 @@ async fn catch_up(system: &mut System, client: &Client, link: &Link, max_wait: D
 
 async fn announce(client: &Client, containers: u64) -> Result<(), Failure> {
     let namespace = IdNamespace::random();
-    let template = namespace.announce_request_with_parties();
+    let template = RequestTemplate::new(&namespace.announce_request(true), namespace);
     let calls = stream::iter(0..containers).map(|number| {
-        let mut request = template.clone();
-        request.context.get_or_insert_default().request_id = IdNamespace::request_id(number);
-        request.announcement.get_or_insert_default().equipment_id = container(namespace, number);
-        async move { client.call(&request).await.map(drop) }
+        let request = pb::AnnounceRequest::decode(template.body(number..number + 1));
+        async move {
+            client
+                .call(&request.expect("the template is a request"))
+                .await
+                .map(drop)
+        }
     });
     calls.buffer_unordered(CONCURRENT_ANNOUNCEMENTS).try_collect().await
 }

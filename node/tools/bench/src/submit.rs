@@ -15,18 +15,20 @@ use tonic::codegen::http::uri::PathAndQuery;
 use tonic::transport::Channel;
 
 use super::body::{IdNamespace, RequestTemplate};
-use super::commit;
+use super::commit::{self, Write};
 use super::cpu_meter::CpuMeter;
 use super::grpc::connect;
 use super::harness::Harness;
 use super::report::{LoadResult, Ratio, Report, Round};
 use super::stages;
 use super::stream_load::{StreamLoad, StreamWorkload};
-use super::system::{System, SystemKind};
+use super::system::System;
 use crate::args::{ClientArgs, StreamArgs, Target};
 
-/// etcd has no streaming writes, so it is measured with this many unary clients.
-const ETCD_CLIENTS: u32 = 256;
+/// etcd refuses writes while 5,000 wait to be applied.
+const MAX_ETCD_CLIENTS: u32 = 4096;
+/// By default, etcd refuses a transaction with more than 128 puts.
+const ETCD_TXN_FLAG: &str = "--max-txn-ops=1024";
 /// Matches the default of `bench commit`.
 const ETCD_CONNECTIONS: u32 = 4;
 /// Protobuf tag of the batch number: field 1, varint.
@@ -40,12 +42,12 @@ struct SubmitWorkload {
 }
 
 impl SubmitWorkload {
-    fn new(batch: u32) -> Self {
+    fn new(batch: u32, parties: bool) -> Self {
         let namespace = IdNamespace::random();
         let single_request = pb::SubmitRequest {
             batch: 0,
             submissions: vec![pb::Submission {
-                command: Some(Command::Announce(namespace.announce_request())),
+                command: Some(Command::Announce(namespace.announce_request(parties))),
             }],
         };
         Self {
@@ -104,45 +106,73 @@ impl StreamWorkload for SubmitWorkload {
     }
 }
 
+/// A load on etcd, which has no streaming writes, with as many writes in flight as the stream.
+struct EtcdLoad {
+    mode: &'static str,
+    write: Write,
+    clients: u32,
+    batch: u32,
+    rounds: Vec<Round>,
+}
+
+/// Returns the loads to compare with: single puts and, for batches, transactions of the same size.
+fn etcd_loads(args: &StreamArgs) -> Vec<EtcdLoad> {
+    let load = |mode, write, clients: u32, batch| EtcdLoad {
+        mode,
+        write,
+        clients: clients.min(MAX_ETCD_CLIENTS),
+        batch,
+        rounds: Vec::new(),
+    };
+    let mut loads = Vec::new();
+    if args.other.beside.is_some() {
+        loads.push(load("commit", Write::Put, args.window * args.batch, 1));
+        loads.extend((args.batch > 1).then(|| load("txn", Write::Txn(args.batch), args.window, args.batch)));
+    }
+    loads
+}
+
 /// Runs `bench stream`.
 pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &StreamArgs) -> anyhow::Result<Report> {
-    let (cluster_args, comparison_args) = (&args.bed, &args.other);
-    harness.start_progress(u64::from(args.pace.rounds) * comparison_args.system_count());
+    let (mut rounds, mut etcd_loads) = (Vec::new(), etcd_loads(args));
+    harness.start_progress(u64::from(args.pace.rounds));
     harness
-        .start_systems(global, cluster_args, comparison_args, args.actors, &[])
+        .start_systems(global, &args.bed, &args.other, args.actors, &[ETCD_TXN_FLAG.to_owned()])
         .await?;
     let mut report = Report::new(harness.machine.clone());
     let counters_before = stages::read_counters(&mut harness.systems[0]).await?;
-    let mut rounds: Vec<Vec<Round>> = harness.systems.iter().map(|_| Vec::new()).collect();
-    let etcd_client = ClientArgs {
+    let client = ClientArgs {
         connections: ETCD_CONNECTIONS,
         target: Target::Leader,
     };
     for _ in 0..args.pace.rounds {
-        for (index, rounds) in rounds.iter_mut().enumerate() {
+        harness.wait_until_idle().await;
+        rounds.push(run_round(&mut harness.systems[0], args).await?);
+        for load in &mut etcd_loads {
             harness.wait_until_idle().await;
-            let system = &mut harness.systems[index];
-            rounds.push(match system.kind {
-                SystemKind::Portcullis => run_round(system, args).await?,
-                SystemKind::Etcd => {
-                    commit::run_round(system, ETCD_CLIENTS, &etcd_client, &args.pace, None, false).await?
-                }
-            });
-            harness.advance_progress();
+            let round = commit::run_round(
+                &mut harness.systems[1],
+                load.clients,
+                &client,
+                &args.pace,
+                None,
+                load.write,
+            );
+            load.rounds.push(round.await?);
         }
+        harness.advance_progress();
     }
-    let portcullis_result = LoadResult::from_rounds("portcullis", "stream", args.window, args.batch, &rounds[0]);
-    let etcd_result = rounds
-        .get(1)
-        .map(|rounds| LoadResult::from_rounds("etcd", "commit", ETCD_CLIENTS, 1, rounds));
-    report.ratios.extend(
-        etcd_result
-            .iter()
-            .map(|etcd_result| Ratio::between(&portcullis_result, etcd_result)),
-    );
-    report
-        .rows
-        .extend_load_rows([portcullis_result].into_iter().chain(etcd_result));
+    let ours = LoadResult::from_rounds("portcullis", "stream", args.window, args.batch, &rounds);
+    report.rows.extend_load_rows([ours.clone()]);
+    for load in etcd_loads {
+        let other = LoadResult::from_rounds("etcd", load.mode, load.clients, load.batch, &load.rounds);
+        let mut ratio = Ratio::between(&ours, &other);
+        if load.write != Write::Put {
+            ratio.mode = format!("stream / {}", load.mode);
+        }
+        report.ratios.push(ratio);
+        report.rows.extend_load_rows([other]);
+    }
     if let (Some(counters_before), Some(counters_after)) =
         (counters_before, stages::read_counters(&mut harness.systems[0]).await?)
     {
@@ -165,10 +195,10 @@ async fn run_round(system: &mut System, args: &StreamArgs) -> anyhow::Result<Rou
         warm_up: args.pace.warm_up,
         duration: Duration::from_secs_f64(args.pace.seconds / f64::from(args.pace.rounds)),
     };
-    let workload = Rc::new(SubmitWorkload::new(args.batch));
-    let meter = CpuMeter::start(system.cpu_time());
+    let workload = Rc::new(SubmitWorkload::new(args.batch, args.parties));
+    let meter = CpuMeter::start(system);
     let tally = load.run(workload.clone()).await?;
-    Ok(meter.finish(tally, workload.next_number.get(), system.cpu_time()))
+    meter.finish(system, tally, workload.next_number.get()).await
 }
 
 #[cfg(test)]
@@ -177,7 +207,7 @@ mod tests {
 
     #[test]
     fn batch_decodes_as_one_request_with_distinct_commands() {
-        let workload = SubmitWorkload::new(3);
+        let workload = SubmitWorkload::new(3, true);
         workload.request(0);
         let request = pb::SubmitRequest::decode(workload.request(300)).unwrap();
         assert_eq!((request.batch, request.submissions.len()), (300, 3));
@@ -194,7 +224,7 @@ mod tests {
 
     #[test]
     fn counts_failed_commands_and_rejects_incomplete_response() {
-        let workload = SubmitWorkload::new(2);
+        let workload = SubmitWorkload::new(2, false);
         let good = pb::SubmitResult {
             result: Some(CommandResult::Announced(pb::AnnounceResponse {
                 inspection: 1,

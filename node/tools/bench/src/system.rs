@@ -53,18 +53,9 @@ pub(super) struct System {
 }
 
 impl System {
-    /// Configures a Portcullis cluster in `dir`.
+    /// Configures a Portcullis cluster in `dir`. Node 1 stores its data in `node-1/data`, and so on.
     pub(super) fn portcullis(dir: &Path, args: &NodesArgs, enable_actors: bool) -> anyhow::Result<Self> {
-        Self::portcullis_with_id(dir, args, enable_actors, ClusterId(rand::random()))
-    }
-
-    /// Configures a Portcullis cluster with the given ID in `dir`. Node 1 stores its data in `node-1/data`, and so on.
-    pub(super) fn portcullis_with_id(
-        dir: &Path,
-        args: &NodesArgs,
-        enable_actors: bool,
-        cluster: ClusterId,
-    ) -> anyhow::Result<Self> {
+        let cluster = ClusterId(rand::random());
         let addresses = allocate_addresses(args.nodes, 0)?;
         let certificates = args
             .tls
@@ -314,6 +305,30 @@ impl System {
     /// Stops the node processes.
     pub(super) async fn stop(&mut self) {
         stop_all(self.servers.values_mut()).await;
+    }
+}
+
+/// Polls a node until its status satisfies `condition`.
+pub(super) async fn wait_for_status(
+    system: &mut System,
+    address: &str,
+    max_wait: Duration,
+    condition: impl Fn(&pb::GetNodeStatusResponse) -> bool,
+) -> anyhow::Result<()> {
+    let started = Instant::now();
+    loop {
+        let status = node_status(address).await;
+        if status.as_ref().is_some_and(&condition) {
+            return Ok(());
+        }
+        if started.elapsed() > max_wait {
+            bail!(
+                "after {} s the node at {address} reports: {status:?}",
+                max_wait.as_secs()
+            );
+        }
+        system.check_processes()?;
+        tokio::time::sleep(Duration::from_millis(10)).await;
     }
 }
 

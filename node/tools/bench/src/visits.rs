@@ -85,17 +85,8 @@ impl VisitGenerator {
             gross_mass_g: Some(12_000_000),
             ..GoodsItem::default()
         };
-        self.announce_goods(equipment, vec![computers])
-    }
-
-    /// Returns a command that announces a container with the given goods.
-    pub(super) fn announce_goods(
-        &mut self,
-        equipment: EquipmentId,
-        goods: Vec<GoodsItem>,
-    ) -> anyhow::Result<CommandBody> {
         let manifest = Manifest {
-            goods,
+            goods: vec![computers],
             gross_mass_g: Some(12_000_000),
             ..Manifest::default()
         };

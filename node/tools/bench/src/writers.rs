@@ -12,7 +12,7 @@ use tonic::client::Grpc;
 use tonic::transport::Channel;
 
 use super::body::IdNamespace;
-use super::commit::WriteWorkload;
+use super::commit::{Write, WriteWorkload};
 use super::grpc::{connect, unary};
 use super::load::UnaryWorkload as _;
 use super::system::System;
@@ -56,7 +56,6 @@ pub(super) struct Writers {
 struct Shared {
     workload: WriteWorkload,
     acknowledged: RefCell<Vec<AckedWrite>>,
-    failed_attempts: Cell<u64>,
     first_failure: RefCell<Option<String>>,
     stop: Cell<bool>,
     config: WriterConfig,
@@ -66,9 +65,8 @@ impl Writers {
     /// Spawns the writers, spread across the nodes.
     pub(super) fn start(system: &System, config: WriterConfig) -> anyhow::Result<Self> {
         let shared = Rc::new(Shared {
-            workload: WriteWorkload::new(system.kind),
+            workload: WriteWorkload::new(Write::single(system.kind, false)),
             acknowledged: RefCell::default(),
-            failed_attempts: Cell::new(0),
             first_failure: RefCell::default(),
             stop: Cell::new(false),
             config,
@@ -116,12 +114,9 @@ impl Writers {
         }
     }
 
-    /// Returns the number of failed attempts and the first error.
-    pub(super) fn failed_attempts(&self) -> (u64, Option<String>) {
-        (
-            self.shared.failed_attempts.get(),
-            self.shared.first_failure.borrow().clone(),
-        )
+    /// Returns the error of the first failed attempt.
+    pub(super) fn first_failure(&self) -> Option<String> {
+        self.shared.first_failure.borrow().clone()
     }
 
     /// Stops the writers, waiting up to `max_wait` for in-flight writes.
@@ -154,7 +149,6 @@ async fn run_writer(shared: Rc<Shared>, mut nodes: Vec<Grpc<Channel>>, mut node_
                     };
                 }
                 Err(error) => {
-                    shared.failed_attempts.set(shared.failed_attempts.get() + 1);
                     shared.first_failure.borrow_mut().get_or_insert(error);
                     node_cursor += 1;
                     sleep(RETRY_DELAY).await;

@@ -90,6 +90,11 @@ impl Server {
         Ok(nodes)
     }
 
+    /// Replaces the binary that the next start runs.
+    pub fn set_program(&mut self, program: PathBuf) {
+        self.program = program;
+    }
+
     /// Starts the process.
     pub fn start(&mut self) -> anyhow::Result<()> {
         let log = File::options()

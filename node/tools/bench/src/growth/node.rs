@@ -12,8 +12,8 @@ use tokio::time::{sleep, timeout};
 
 use super::calendar::Calendar;
 use crate::harness::Harness;
-use crate::restart::wait_for_status;
-use crate::system::{System, SystemKind};
+use crate::other_release::find_program;
+use crate::system::{System, SystemKind, wait_for_status};
 
 /// The data directory, within a node's directory.
 pub(super) const DATA_DIR: &str = "data";
@@ -31,9 +31,7 @@ pub(crate) struct NodeRunner {
 impl NodeRunner {
     pub(crate) fn new(binary: Option<&Path>) -> anyhow::Result<Self> {
         let binary = match binary {
-            Some(path) => path
-                .canonicalize()
-                .with_context(|| format!("--program: finding {}", path.display()))?,
+            Some(path) => find_program(path)?,
             None => std::env::current_exe().context("locating the portcullis binary")?,
         };
         let address = allocate_addresses(1, 0)?[&1].to_string();

@@ -8,6 +8,9 @@ use serde::Serialize;
 
 use super::recovery::Recovery;
 
+/// By this day, the ledger has begun to forget ended visits, and personal data is erased.
+pub(super) const STEADY_FROM_DAY: f64 = 35.0;
+
 /// The results at one measurement point.
 #[derive(Debug, Default, Serialize)]
 pub(super) struct Row {
@@ -35,6 +38,12 @@ pub(super) struct Row {
     pub(super) disk_mb: BTreeMap<String, f64>,
     #[serde(flatten)]
     pub(super) recovery: Recovery,
+}
+
+/// Returns the position of the first row that is old enough to be compared with the last.
+pub(super) fn first_steady(rows: &[Row]) -> Option<usize> {
+    let (_, earlier) = rows.split_last()?;
+    earlier.iter().position(|row| row.days >= Some(STEADY_FROM_DAY))
 }
 
 /// Returns the JSON key, the title and the value of each ratio between the last measurement point and the first.
@@ -130,5 +139,24 @@ impl Table<'_> {
                 parts(row).get(part).copied()
             });
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn growth_is_measured_from_day_35() {
+        let first_of = |days: &[f64]| {
+            let rows = days.iter().map(|&days| Row {
+                days: Some(days),
+                ..Row::default()
+            });
+            first_steady(&Vec::from_iter(rows))
+        };
+        assert_eq!(first_of(&[9.7, 36.3, 50.0, 69.7]), Some(1));
+        assert_eq!(first_of(&[9.7, 69.7]), None);
+        assert_eq!(first_steady(&[Row::default(), Row::default()]), None);
     }
 }

@@ -4,7 +4,6 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context, anyhow, ensure};
-use portcullis_client::channel;
 use portcullis_command::client::Cluster;
 use portcullis_command::failure::Failure;
 use portcullis_command::time;
@@ -16,12 +15,12 @@ use portcullis_proto::v1 as pb;
 use tokio::time::{Instant, sleep};
 
 use super::messages::{self, Message, container};
-use super::node::{NodeRunner, STEP_TIMEOUT};
+use super::node::NodeRunner;
 use crate::args::VisitsBenchArgs;
 use crate::body::IdNamespace;
+use crate::catch_up::search;
 use crate::document::import_watchlist;
 use crate::images::list_images;
-use crate::search::search;
 use crate::system::node_status;
 
 const WATCH_LIST_ENTRIES: u32 = 2_000;
@@ -274,7 +273,7 @@ impl<'a> Traffic<'a> {
             container: container(self.namespace, self.arrivals - 1),
             ..Default::default()
         };
-        let found = search(&channel(&self.node.address), &request, STEP_TIMEOUT).await?;
+        let found = search(&self.node.address, &request).await?;
         ensure!(
             !found.is_empty(),
             "the node has lost the visit of {}",

@@ -72,7 +72,7 @@ pub(super) async fn run(global: &GlobalOptions, args: &ScanBenchArgs, images: &[
         ("dead gateway to alarm", format_seconds(row.dead_gateway_s)),
         ("vanished folder to alarm", format_seconds(row.vanished_folder_s)),
     ];
-    let program = args.program.as_ref().map(|path| path.display().to_string());
+    let program = args.bed.program.as_ref().map(|path| path.display().to_string());
     facts.extend(program.clone().map(|path| ("binary", path)));
     facts.extend(machine.summary_lines());
     print_document(
@@ -169,7 +169,7 @@ async fn has_active_alarm(node: &NodeRunner, dir: &Path, name: &str) -> bool {
 }
 
 async fn measure(harness: &mut Harness, args: &ScanBenchArgs, images: &[PathBuf]) -> anyhow::Result<Measurement> {
-    let (node, dir) = (NodeRunner::new(args.program.as_deref())?, harness.dir().to_owned());
+    let (node, dir) = (NodeRunner::new(args.bed.program.as_deref())?, harness.dir().to_owned());
     let (folder, old_files, is_flat) = (
         dir.join("large"),
         args.old_files,

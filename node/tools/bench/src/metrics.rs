@@ -1,16 +1,17 @@
 //! Reads a node's `/metrics`.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use super::node::STEP_TIMEOUT;
+const TIMEOUT: Duration = Duration::from_secs(600);
 
 /// One scrape, in the OpenMetrics text format.
-pub(super) struct Metrics(String);
+pub(super) struct Metrics(pub(super) String);
 
 impl Metrics {
     pub(super) async fn scrape(address: &str) -> anyhow::Result<Self> {
@@ -23,9 +24,7 @@ impl Metrics {
                 .await?;
             stream.read_to_string(&mut response).await
         };
-        timeout(STEP_TIMEOUT, request)
-            .await?
-            .context("reading the node's metrics")?;
+        timeout(TIMEOUT, request).await?.context("reading the node's metrics")?;
         let status = response.lines().next().unwrap_or_default();
         ensure!(status.contains(" 200 "), "reading the node's metrics: {status}");
         Ok(Self(response))
