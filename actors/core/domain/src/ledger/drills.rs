@@ -46,9 +46,9 @@ impl Ledger {
         let is_open =
             |alarm: &Alarm| alarm.returned_at.is_none() && alarm.acknowledged.is_none() && !alarm.is_shelved(now);
         // The alarms listed below do not block a drill. Security alarms do not reduce fault tolerance, and a drill that
-        // forges detector readings raises one itself. Alarms about radiation, late information, image reviews and
-        // overdue containers concern the cargo rather than the cluster. Webhooks and e-mail concern another system.
-        // A certificate that expires soon still works.
+        // forges detector readings raises one itself. Alarms about radiation, late information, image reviews, overdue
+        // containers and a coming peak concern the cargo rather than the cluster. Webhooks and e-mail concern another
+        // system. A certificate that expires soon still works.
         let mut blocking = self.alarms.iter().filter(|(key, _)| {
             !matches!(
                 key,
@@ -62,6 +62,7 @@ impl Ledger {
                     | AlarmKey::ImageReview(_)
                     | AlarmKey::Manifest(_)
                     | AlarmKey::Storage(_)
+                    | AlarmKey::Outlook(_)
                     | AlarmKey::Webhook(_)
                     | AlarmKey::Mail
                     | AlarmKey::Certificate(_)
@@ -293,9 +294,9 @@ mod tests {
     }
 
     #[test]
-    fn the_security_alarm_of_one_drill_does_not_block_the_next() {
+    fn neither_the_security_alarm_of_an_earlier_drill_nor_a_coming_peak_blocks_a_drill() {
         let mut ledger = cluster(3);
-        for (alarm, blocks) in [("security:forgery", false), ("lost:3", true)] {
+        for (alarm, blocks) in [("security:forgery", false), ("outlook:T1", false), ("lost:3", true)] {
             let (alarm, detail) = (alarm.parse().unwrap(), "seen".to_owned());
             apply(
                 &mut ledger,
@@ -307,7 +308,7 @@ mod tests {
             );
             assert_eq!(ledger.drill_blocker(ledger.now()).is_some(), blocks);
         }
-        assert_eq!(ledger.alarms().iter().count(), 2);
+        assert_eq!(ledger.alarms().iter().count(), 3);
     }
 
     #[test]
