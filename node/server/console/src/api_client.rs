@@ -9,6 +9,7 @@ use axum::http::request::Parts;
 use axum::http::{Extensions, HeaderValue};
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use portcullis_proto::v1::GetLoginRequest;
 use portcullis_proto::v1::alarm_service_client::AlarmServiceClient;
 use portcullis_proto::v1::casework_service_client::CaseworkServiceClient;
 use portcullis_proto::v1::cluster_service_client::ClusterServiceClient;
@@ -154,16 +155,25 @@ where
     type Rejection = Infallible;
 
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Infallible> {
-        let secret = session_secret(&parts.headers, is_encrypted(&parts.extensions));
+        let encrypted = is_encrypted(&parts.extensions);
+        let secret = session_secret(&parts.headers, encrypted);
         // Background refreshes are retried by the page's script, not here.
         let is_background = parts.uri.path().starts_with("/live/");
-        Ok(Self {
+        let mut api = Self {
             retry_deadline: Instant::now() + if is_background { Duration::ZERO } else { RETRY_TIMEOUT },
             is_background,
             backend: Backend::from_ref(state),
             extensions: parts.extensions.clone(),
             session: secret.and_then(|secret| HeaderValue::try_from(format!("Bearer {secret}")).ok()),
-        })
+        };
+        // Browsers send a host's cookies to all its ports, so the session may belong to another cluster. A node without
+        // logins would refuse it, although it needs none.
+        if api.session.is_some() && !encrypted {
+            let login = api.login().get_login(GetLoginRequest {}).await;
+            api.session
+                .take_if(|_| login.is_ok_and(|login| login.get_ref().claimed));
+        }
+        Ok(api)
     }
 }
 
