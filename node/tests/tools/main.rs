@@ -10,6 +10,7 @@ mod commission_holdout;
 mod demo;
 mod demo_lane_board;
 mod demo_scanner;
+mod demo_trucks;
 mod demo_visit;
 mod documents;
 mod evaluation;

@@ -24,6 +24,7 @@
 
 pub mod arrivals;
 pub mod assessment;
+mod declared;
 pub mod goods;
 pub mod noise;
 pub mod number;

@@ -231,10 +231,14 @@ impl GroundTruth {
         }
         let concealed_g: u64 = truth.concealed.iter().map(|c| c.mass_g).sum();
         truth.true_mass_g += concealed_g;
-        // A full container suppresses more background radiation than an empty one.
-        let load_fraction = (truth.true_mass_g as f64 / (26_000.0 * GRAMS_PER_KG)).min(1.0);
-        truth.shadow_permille = (50.0 + 150.0 * load_fraction + rng.range(0.0, 50.0)) as u32;
+        truth.shadow_permille = Self::random_shadow_permille(rng, truth.true_mass_g);
         truth
+    }
+
+    /// A full container suppresses more background radiation than an empty one.
+    pub(crate) fn random_shadow_permille(rng: &mut SeededRng, load_g: u64) -> u32 {
+        let load_fraction = (load_g as f64 / (26_000.0 * GRAMS_PER_KG)).min(1.0);
+        (50.0 + 150.0 * load_fraction + rng.range(0.0, 50.0)) as u32
     }
 
     fn add_lawful_sources(&mut self, rng: &mut SeededRng, params: &GroundTruthParams<'_>) {

@@ -87,6 +87,11 @@ impl Nodes {
         Err(last_error)
     }
 
+    /// Returns the response of the first node that serves the read.
+    pub(super) async fn read<R: Call>(&self, request: &R) -> Result<R::Answer, Status> {
+        self.call_with_failover(request, 1, CALL_TIMEOUT).await
+    }
+
     /// Sends a write to the first node that accepts it.
     pub async fn write<R: Call>(&self, request: &R) -> Result<(), Status> {
         self.call_with_failover(request, WRITE_ATTEMPTS, CALL_TIMEOUT)

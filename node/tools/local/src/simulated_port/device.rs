@@ -2,139 +2,43 @@
 //! trip of a container through a lane's sensors.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use ed25519_dalek::SigningKey;
 use portcullis_client::device::{Attachment, Detached, LaneSender, ReadingSigner};
-use portcullis_config::{DetectorFault, PortClock};
+use portcullis_config::DetectorFault;
 use portcullis_domain::barrier::{BarrierGuard, OrderRefusal};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::Modality;
-use portcullis_domain::id::{DeviceId, InspectionNo, LaneId, PassNo, SampleNo};
+use portcullis_domain::id::{DeviceId, InspectionNo, PassNo, SampleNo, Timestamp};
 use portcullis_domain::lane::{DeviceKind, LaneSpec};
 use portcullis_domain::message::{FromDevice, ToDevice};
-use portcullis_server::clock::{PortTime, unix_ms};
-use portcullis_simulator::{Arrivals, CargoModel, PortOptions, PortPlan, ReadingSource, SensorSet};
+use portcullis_server::clock::unix_ms;
+use portcullis_simulator::{ReadingSource, ScanCondition};
 use portcullis_wire::device::Hello;
-use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
-use tokio_util::sync::CancellationToken;
 
-use super::TERMINAL;
-use super::cluster_client::Nodes;
-use super::drill_coordinator::DrillCoordinator;
+use super::port::SimulatedPort;
+use super::trucks::LaneTraffic;
 
-/// Truck travel time, on the port's clock, for a container that the simulated port did not announce.
-const UNPLANNED_TRAVEL_MS: u64 = 15 * 60 * 1000;
 /// Maximum number of outgoing messages queued per device.
 const OUTBOX_CAPACITY: usize = 64;
 /// Number of times that a flooding detector repeats each reading.
 const FLOOD_REPEATS: u32 = 50;
 
-/// The state shared by all devices of a simulated port.
-pub struct SimulatedPort {
-    /// The visits, with their ground truth.
-    pub plan: PortPlan,
-    /// Generates the readings.
-    pub source: ReadingSource,
-    /// The port's clock.
-    pub clock: PortTime,
-    /// The cluster.
-    pub nodes: Nodes,
-    /// Number of barrier orders rejected because a newer order had already been seen.
-    pub stale_orders: AtomicU64,
-    /// Stops all devices.
-    pub stop: CancellationToken,
-    /// Whether containers announced by other clients also drive up to the lanes.
-    drives_unplanned_containers: bool,
-    /// Set if the lanes take part in a drill.
-    drill: Option<Arc<DrillCoordinator>>,
-    /// Notified when a device has sent its last message for a pass.
-    pub done: Option<mpsc::UnboundedSender<(InspectionNo, Instant)>>,
-}
-
-impl SimulatedPort {
-    /// Creates a port with `containers` generated visits. `lanes` gives the number of lanes and their devices.
-    pub fn new(
-        seed: u64,
-        containers: u32,
-        lanes: (u32, SensorSet),
-        clock: PortClock,
-        nodes: Nodes,
-        stop: CancellationToken,
-    ) -> Self {
-        let mut options = PortOptions::for_terminal(TERMINAL).unwrap_or_else(|_| unreachable!("a valid label"));
-        // Slightly above the lanes' capacity, so that they stay busy and the scheduler has a queue.
-        options.arrivals = Arrivals::Poisson { per_hour: lanes.0 * 56 };
-        options.starts_at = clock.origin;
-        Self {
-            drives_unplanned_containers: true,
-            ..Self::from_plan(PortPlan::new(seed, containers, options), lanes.1, clock, nodes, stop)
-        }
-    }
-
-    /// Creates a port that simulates only the visits in `plan`.
-    pub fn from_plan(
-        plan: PortPlan,
-        sensor_set: SensorSet,
-        clock: PortClock,
-        nodes: Nodes,
-        stop: CancellationToken,
-    ) -> Self {
-        Self {
-            source: ReadingSource::new(plan.seed(), sensor_set),
-            plan,
-            clock: PortTime::new(clock),
-            nodes,
-            stale_orders: AtomicU64::new(0),
-            stop,
-            drives_unplanned_containers: false,
-            drill: None,
-            done: None,
-        }
-    }
-
-    /// Sets the model of the cargo shown in the X-ray images.
-    pub fn with_cargo(self, cargo: CargoModel) -> Self {
-        Self {
-            source: self.source.with_cargo(cargo),
-            ..self
-        }
-    }
-
-    /// Makes the lanes take part in a drill.
-    pub fn with_drill(self, drill: Arc<DrillCoordinator>) -> Self {
-        Self {
-            drill: Some(drill),
-            ..self
-        }
-    }
-
-    /// Sends the inspection number and the time to `sender` whenever a device has sent its last message for a pass.
-    pub fn with_pass_end_sender(mut self, sender: mpsc::UnboundedSender<(InspectionNo, Instant)>) -> Self {
-        self.done = Some(sender);
-        self
-    }
-
-    fn notify_pass_ended(&self, inspection: InspectionNo) {
-        if let Some(pass_end_sender) = &self.done {
-            let _ = pass_end_sender.send((inspection, Instant::now()));
-        }
-    }
-}
-
 /// Starts the devices of every lane to which the scheduler sends containers.
 pub fn start_devices(lanes: &[LaneSpec], keys: &BTreeMap<DeviceId, SigningKey>, port: &Arc<SimulatedPort>) {
     for lane in lanes.iter().filter(|lane| lane.scheduled) {
+        let traffic = Arc::new(LaneTraffic::new(lane, port));
         for spec in &lane.devices {
             let Some(key) = keys.get(&spec.id).cloned() else {
                 continue;
             };
             let device = Device {
-                lane: lane.id,
+                traffic: Arc::clone(&traffic),
                 kind: spec.kind,
                 signer: Arc::new(ReadingSigner::new(spec.id.clone(), unix_ms(), key.clone())),
                 key,
@@ -150,7 +54,7 @@ pub fn start_devices(lanes: &[LaneSpec], keys: &BTreeMap<DeviceId, SigningKey>, 
 
 /// A simulated device. Its state survives reconnects.
 struct Device {
-    lane: LaneId,
+    traffic: Arc<LaneTraffic>,
     kind: DeviceKind,
     signer: Arc<ReadingSigner>,
     key: SigningKey,
@@ -165,6 +69,8 @@ struct Device {
 struct ActivePass {
     inspection: InspectionNo,
     pass: PassNo,
+    /// When the truck leaves the sensor, if its lane keeps a pace.
+    ends_at: Option<Timestamp>,
     task: JoinHandle<()>,
 }
 
@@ -173,7 +79,7 @@ impl Device {
     async fn run(mut self) {
         let stop = self.port.stop.clone();
         // Spread the first connection attempts of a lane's devices across the nodes.
-        let mut node_index = self.lane.0 as usize + self.signer.id().as_str().len();
+        let mut node_index = self.traffic.lane.0 as usize + self.signer.id().as_str().len();
         while !stop.is_cancelled() {
             let attached = tokio::select! {
                 () = stop.cancelled() => break,
@@ -191,7 +97,7 @@ impl Device {
     /// reconnects to the same node.
     async fn attach(&mut self, node_index: usize) -> bool {
         let hello = Hello {
-            lane: self.lane,
+            lane: self.traffic.lane,
             device: self.signer.id().clone(),
             boot: self.signer.boot(),
             // A node that does not run this lane must refuse the attachment and name the node that does.
@@ -229,7 +135,12 @@ impl Device {
 
     fn handle_message(&mut self, message: ToDevice, to_lane: &LaneSender) {
         match (self.kind, message) {
-            (DeviceKind::Controller, ToDevice::CallUp { equipment, .. }) => self.drive_up(equipment, to_lane.clone()),
+            (
+                DeviceKind::Controller,
+                ToDevice::CallUp {
+                    inspection, equipment, ..
+                },
+            ) => self.drive_up(inspection, equipment, to_lane.clone()),
             (
                 DeviceKind::Controller,
                 ToDevice::Barrier {
@@ -274,6 +185,7 @@ impl Device {
                     };
                     let (to_lane, port) = (to_lane.clone(), self.port.clone());
                     tokio::spawn(async move {
+                        port.sleep_until(active.ends_at.unwrap_or(Timestamp(0))).await;
                         to_lane.send(ended).await;
                         port.notify_pass_ended(inspection);
                     });
@@ -287,16 +199,15 @@ impl Device {
     }
 
     /// Simulates the truck's drive from the waiting area to the lane, then reports its arrival.
-    fn drive_up(&self, equipment: EquipmentId, to_lane: LaneSender) {
-        let (port, container_at_lane) = (self.port.clone(), self.container_at_lane.clone());
-        let planned_ms = port.plan.visit(&equipment).map(portcullis_simulator::Visit::travel_ms);
-        // A container that is not in the plan drives up only if the port allows it. It may be at another lane, where
-        // another client is replaying its pass.
-        let Some(travel_ms) = planned_ms.or(port.drives_unplanned_containers.then_some(UNPLANNED_TRAVEL_MS)) else {
-            return;
-        };
+    fn drive_up(&self, inspection: InspectionNo, equipment: EquipmentId, to_lane: LaneSender) {
+        let (port, traffic) = (self.port.clone(), self.traffic.clone());
+        let container_at_lane = self.container_at_lane.clone();
         tokio::spawn(async move {
-            tokio::time::sleep(port.clock.rate.real_duration(travel_ms)).await;
+            match (&port.trucks, port.plan.visit(&equipment)) {
+                (Some(trucks), _) if traffic.bring(&port, trucks, inspection).await.is_some() => {}
+                (None, Some(visit)) => tokio::time::sleep(port.clock.rate.real_duration(visit.travel_ms())).await,
+                _ => return,
+            }
             *container_at_lane.lock().unwrap_or_else(PoisonError::into_inner) = Some(equipment.clone());
             to_lane.send(FromDevice::Arrived { equipment }).await;
         });
@@ -310,7 +221,9 @@ impl Device {
         pass: PassNo,
         to_lane: LaneSender,
     ) {
-        let (port, lane) = (self.port.clone(), self.lane);
+        let (port, lane) = (self.port.clone(), self.traffic.lane);
+        let turn = self.traffic.turn(&equipment);
+        let ends_at = turn.as_ref().map(|turn| turn.ends_at);
         let fault = port.drill.as_ref().and_then(|drill| drill.fault_for_pass(modality));
         let signer = match fault {
             Some(DetectorFault::Forging) => {
@@ -334,13 +247,15 @@ impl Device {
         };
         let task = tokio::spawn(async move {
             let started = Instant::now();
-            if let Some(visit) = port
-                .plan
-                .visit(&equipment)
-                .filter(|_| fault != Some(DetectorFault::Silent))
-            {
-                for (sample, content) in port.source.readings(modality, visit) {
-                    let due = started + port.clock.rate.real_duration(ReadingSource::captured_after_ms(sample));
+            let left_ms = ends_at.map_or(u64::MAX, |ends_at| ends_at.millis_since(port.clock.now()));
+            let planned = port.plan.visit(&equipment);
+            // A declaration does not mention a second container on the truck, or a scanner's defects.
+            let source = planned.map_or(port.source.with_condition(ScanCondition::Plain), |_| port.source);
+            let visit = planned.or(turn.as_ref().map(|turn| &*turn.visit));
+            if let Some(visit) = visit.filter(|_| fault != Some(DetectorFault::Silent)) {
+                for (sample, content) in source.readings(modality, visit) {
+                    let after_ms = ReadingSource::captured_after_ms(sample).min(left_ms);
+                    let due = started + port.clock.rate.real_duration(after_ms);
                     tokio::time::sleep_until(due).await;
                     let now = port.clock.now();
                     let content_to_repeat = (fault == Some(DetectorFault::Flooding)).then(|| content.clone());
@@ -368,10 +283,16 @@ impl Device {
                     }
                 }
             }
+            port.sleep_until(ends_at.unwrap_or(Timestamp(0))).await;
             to_lane.send(FromDevice::PassEnded { inspection, pass }).await;
             port.notify_pass_ended(inspection);
         });
-        self.active_pass = Some(ActivePass { inspection, pass, task });
+        self.active_pass = Some(ActivePass {
+            inspection,
+            pass,
+            ends_at,
+            task,
+        });
     }
 
     fn abort_pass(&mut self) {

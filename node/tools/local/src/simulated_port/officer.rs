@@ -1,10 +1,7 @@
 //! A simulated officer, who examines held containers and records their ground truth.
 
 use std::sync::Arc;
-use std::time::Duration;
 
-use portcullis_client::call;
-use portcullis_client::nodes::write_retry_delay;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_proto::v1 as pb;
@@ -12,8 +9,7 @@ use portcullis_simulator::GroundTruth;
 use portcullis_wire::vocabulary::encode_family;
 use tonic::Status;
 
-use super::cluster_client::CALL_TIMEOUT;
-use super::device::SimulatedPort;
+use super::port::SimulatedPort;
 
 /// Records a full examination, retrying on each node in turn. Ignores containers announced by other clients.
 ///
@@ -23,36 +19,32 @@ pub async fn examine(port: Arc<SimulatedPort>, inspection: u64, equipment: Equip
     let Some(visit) = port.plan.visit(&equipment) else {
         return Ok(());
     };
-    let truth = &visit.truth;
-    let request = pb::RecordExaminationRequest {
-        context: Some(pb::RequestContext {
-            source: "demo".to_owned(),
-            request_id: format!("examination-{inspection}"),
-            principal: "simulated-officer".to_owned(),
-        }),
+    let families = visit.truth.families.iter();
+    let finds = families.map(|family| examination_find(&visit.truth, *family));
+    let request = examination_request(inspection, finds.collect());
+    port.write(&request, visit.index as usize).await
+}
+
+pub(super) fn examination_request(inspection: u64, finds: Vec<pb::ExaminationFind>) -> pb::RecordExaminationRequest {
+    pb::RecordExaminationRequest {
+        context: Some(officer_context(&format!("examination-{inspection}"))),
         inspection,
         result: Some(pb::ExaminationResult {
             method: pb::ExaminationMethod::Full.into(),
-            finds: truth
-                .families
-                .iter()
-                .map(|family| examination_find(truth, *family))
-                .collect(),
-            nothing_found: truth.is_compliant(),
+            nothing_found: finds.is_empty(),
+            finds,
             ..pb::ExaminationResult::default()
         }),
         correction: None,
-    };
-    let mut node_index = visit.index as usize;
-    while !port.stop.is_cancelled() {
-        let Err(status) = call(&port.nodes.nth(node_index), &request, CALL_TIMEOUT).await else {
-            break;
-        };
-        let retry_delay = write_retry_delay(&status).ok_or(status)?;
-        node_index += 1;
-        tokio::time::sleep(retry_delay.max(Duration::from_millis(50))).await;
     }
-    Ok(())
+}
+
+pub(super) fn officer_context(request_id: &str) -> pb::RequestContext {
+    pb::RequestContext {
+        source: "demo".to_owned(),
+        request_id: request_id.to_owned(),
+        principal: "simulated-officer".to_owned(),
+    }
 }
 
 fn examination_find(truth: &GroundTruth, family: ThreatFamily) -> pb::ExaminationFind {

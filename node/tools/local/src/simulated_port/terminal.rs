@@ -1,16 +1,13 @@
 //! The simulated terminal operating system, which announces containers.
 
 use std::sync::Arc;
-use std::time::Duration;
 
-use portcullis_client::call;
-use portcullis_client::nodes::write_retry_delay;
 use portcullis_domain::id::Timestamp;
 use portcullis_proto::v1 as pb;
 use portcullis_simulator::Visit;
 use tokio::sync::Semaphore;
 
-use super::device::SimulatedPort;
+use super::port::SimulatedPort;
 
 /// Announces each container when it is due, retrying until the cluster responds.
 pub async fn announce_all(port: Arc<SimulatedPort>, visits: impl Iterator<Item = Visit>) {
@@ -51,17 +48,7 @@ pub fn announcement(visit: &Visit, plan_start: Timestamp) -> pb::AnnounceRequest
 
 /// Sends an announcement, retrying on each node in turn until it is accepted or refused.
 pub async fn announce(port: &SimulatedPort, request: pb::AnnounceRequest, first_node_index: usize) {
-    let timeout = Duration::from_secs(3);
-    let mut node_index = first_node_index;
-    while !port.stop.is_cancelled() {
-        let Err(status) = call(&port.nodes.nth(node_index), &request, timeout).await else {
-            return;
-        };
-        let Some(retry_delay) = write_retry_delay(&status) else {
-            tracing::error!(%status, "an announcement was refused");
-            return;
-        };
-        node_index += 1;
-        tokio::time::sleep(retry_delay.max(Duration::from_millis(50))).await;
+    if let Err(status) = port.write(&request, first_node_index).await {
+        tracing::error!(%status, "an announcement was refused");
     }
 }

@@ -39,6 +39,11 @@ pub struct WatchedEvent {
     pub grounds: Option<Vec<String>>,
 }
 
+/// Returns whether a lane assigned a container to itself. See [`WatchedEvent::claimed`].
+pub(super) fn is_claim(event: &pb::Event) -> bool {
+    event.kind == "assigned" && event.detail_json.contains("\"claimed\":true")
+}
+
 fn decided_tier(details: &Details) -> Option<pb::Tier> {
     match details {
         Details::Concluded(concluded) => concluded.conclusion.as_ref().map(pb::Conclusion::tier),
@@ -103,9 +108,8 @@ async fn watch_node(
     let mut stream = response.into_inner();
     while let Ok(Ok(Some(next))) = timeout(IDLE_TIMEOUT, stream.message()).await {
         if let Some(pb::watch_response::Item::Event(event)) = next.item {
-            let claimed = event.kind == "assigned" && event.detail_json.contains("\"claimed\":true");
             let watched = WatchedEvent {
-                claimed,
+                claimed: is_claim(&event),
                 decided: event.details.as_ref().and_then(decided_tier),
                 grounds: event.details.as_ref().and_then(grounds),
                 entry: event.entry,
