@@ -86,10 +86,11 @@ impl Parser for Cli {}
 #[derive(Debug, Clone, Subcommand)]
 #[allow(clippy::large_enum_variant, reason = "constructed once per process")]
 pub enum Command {
-    /// Start a complete port on this machine: three nodes, eight lanes and simulated trucks.
+    /// Start a complete port on this machine: three nodes, with simulated lanes and trucks.
     #[command(after_help = "\
 Examples:
   portcullis demo
+  portcullis demo my-port.toml
   portcullis demo --lanes 2 --sensors basic
   portcullis demo --containers 200 --until-done --fault kill-leader@40")]
     Demo(DemoArgs),

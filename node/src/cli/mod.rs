@@ -316,7 +316,7 @@ mod tests {
         };
         assert_eq!(
             (demo.nodes, demo.lanes, demo.containers, demo.seed, demo.port),
-            (3, 8, None, 7, 7401)
+            (3, None, None, 7, 7401)
         );
         let line = "portcullis demo --lanes 8 --containers 500 --seed 7 --until-done -o json --fault kill-leader@40 \
                     --fault pause-lane-host@60";
@@ -346,6 +346,10 @@ mod tests {
         for line in [
             "portcullis demo --until-done",
             "portcullis demo --fault kill-everybody@40",
+            "portcullis demo port.toml --lanes 2",
+            "portcullis demo port.toml --containers 20",
+            "portcullis demo port.toml --sensors basic",
+            "portcullis demo --first-day We",
             "portcullis demo --speed 0",
             "portcullis demo --lanes 0",
             "portcullis node run",

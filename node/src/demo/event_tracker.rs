@@ -164,6 +164,16 @@ impl EventTracker {
             .map(|(inspection, lane)| (*inspection, *lane))
     }
 
+    /// Returns the numbers of the undecided containers that no lane has called up.
+    pub(super) fn uncalled(&self) -> impl Iterator<Item = &str> {
+        let uncalled = self.announced.iter().filter(|(inspection, _)| {
+            !self.assigned_lanes.contains_key(inspection)
+                && !self.concluded.contains(inspection)
+                && !self.decided_on_documents.contains(inspection)
+        });
+        uncalled.map(|(_, number)| number.as_str())
+    }
+
     /// Returns the lanes with a pass in progress.
     pub(super) fn scanning_lanes(&self) -> impl Iterator<Item = u32> {
         self.scanning_inspection_by_lane.keys().copied()

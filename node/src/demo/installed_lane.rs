@@ -13,6 +13,7 @@ use std::time::Duration;
 use anyhow::{Context as _, anyhow};
 use futures::future::try_join_all;
 use portcullis_domain::evidence::Modality;
+use portcullis_domain::id::LaneId;
 use portcullis_domain::reading::ReadingContent;
 use portcullis_gateway::scanner::watch;
 use portcullis_learning::commission::sample::{image_file, portal_file};
@@ -24,8 +25,6 @@ use crate::client::Cluster;
 use crate::simulated_port::{CALL_TIMEOUT, SimulatedPort, WatchedEvent, announce, announcement, demo_context};
 use crate::time;
 
-/// Higher than the IDs of the other demo lanes, and lower than the lane IDs in the simulated history.
-pub(super) const LANE: u32 = 801;
 const TERMINAL: &str = "T2";
 const CONTAINERS: u32 = 1_000;
 const X_RAY: &str = "x-ray";
@@ -47,6 +46,7 @@ const MIN_TRUCK_INTERVAL: Duration = Duration::from_secs(20);
 
 /// The lane's directory and its planned container visits.
 pub(super) struct InstalledLane {
+    pub(super) lane: LaneId,
     pub(super) folder: PathBuf,
     port: Arc<SimulatedPort>,
     visits: Vec<Visit>,
@@ -54,12 +54,13 @@ pub(super) struct InstalledLane {
 
 impl InstalledLane {
     /// Creates the folders and registers the devices.
-    pub(super) async fn set_up(demo_dir: &Path, port: Arc<SimulatedPort>) -> anyhow::Result<Self> {
+    pub(super) async fn set_up(demo_dir: &Path, id: LaneId, port: Arc<SimulatedPort>) -> anyhow::Result<Self> {
         let plan = PortPlan::new(!port.plan.seed(), CONTAINERS, PortOptions::for_terminal(TERMINAL)?);
         let is_usable =
             |visit: &&Visit| visit.equipment.findings().is_empty() && port.plan.visit(&visit.equipment).is_none();
         let lane = Self {
-            folder: demo_dir.join(format!("lane-{LANE}")),
+            lane: id,
+            folder: demo_dir.join(id.to_string()),
             visits: plan.visits().iter().filter(is_usable).cloned().collect(),
             port,
         };
@@ -71,7 +72,7 @@ impl InstalledLane {
                 definition: Some(pb::ScannerDefinition {
                     name: name.to_owned(),
                     terminal: TERMINAL.to_owned(),
-                    lane: Some(LANE),
+                    lane: Some(id.0),
                     sensors: vec![sensor.into()],
                     ..pb::ScannerDefinition::default()
                 }),
@@ -88,8 +89,25 @@ impl InstalledLane {
     }
 
     /// Looks up a planned visit by container number.
-    pub(super) fn visit(&self, equipment: &str) -> Option<&Visit> {
+    fn visit(&self, equipment: &str) -> Option<&Visit> {
         self.visits.iter().find(|visit| visit.equipment.as_str() == equipment)
+    }
+
+    /// Returns whether `event` is about one of this lane's own containers, or directs another one here.
+    pub(super) fn is_concerned(&self, event: &WatchedEvent) -> bool {
+        self.visit(&event.equipment).is_some() || self.directs_here(event)
+    }
+
+    fn directs_here(&self, event: &WatchedEvent) -> bool {
+        event.kind == "lane_advised" && event.lane == Some(self.lane.0)
+    }
+
+    /// Returns the load of an event's container, whoever announced it.
+    async fn load(&self, event: &WatchedEvent) -> Option<Arc<Visit>> {
+        match self.visit(&event.equipment) {
+            Some(visit) => Some(Arc::new(visit.clone())),
+            None => self.port.visit(*event.inspections.first()?).await,
+        }
     }
 
     /// Runs the gateways and the truck traffic until any of them fails. `events` receives the events for this lane's
@@ -124,9 +142,9 @@ impl InstalledLane {
             request.context = Some(demo_context(next.equipment.as_str()));
             announce(&self.port, request, 0).await;
             while let Some(event) = events.recv().await {
-                let is_directed_here = event.kind == "lane_advised" && event.lane == Some(LANE);
-                if let Some(visit) = self.visit(&event.equipment).filter(|_| is_directed_here) {
-                    let (folder, visit, seed) = (self.folder.clone(), visit.clone(), event.entry);
+                let is_directed_here = self.directs_here(&event);
+                if is_directed_here && let Some(visit) = self.load(&event).await {
+                    let (folder, seed) = (self.folder.clone(), event.entry);
                     tokio::task::spawn_blocking(move || write_records(&folder, &visit, seed)).await??;
                 }
                 let is_done =

@@ -1,15 +1,16 @@
-//! Adapts the shipped policy for a demo with prepared cases.
+//! Adapts the shipped policy for a demo with prepared cases, and for a port file.
 
 use portcullis_client::call;
 use portcullis_config::all_detectors_policy;
 use portcullis_domain::device_duty::DutyChange;
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::image_review::ImageReviewPolicy;
-use portcullis_domain::policy::Policy;
+use portcullis_domain::policy::{Policy, Requirement, Tier};
 use portcullis_proto::v1 as pb;
 use portcullis_wire::device_duty::encode_duty_change;
 use portcullis_wire::policy::encode_policy;
 
+use super::timetable::PortTimetable;
 use crate::simulated_port::{CALL_TIMEOUT, Nodes, demo_context};
 
 /// The targeting rule that selects the scans for the demo user to review.
@@ -34,6 +35,24 @@ pub(super) fn for_interactive_demo(mut policy: Policy, endless: bool) -> anyhow:
         ..ImageReviewPolicy::default()
     });
     Ok(policy)
+}
+
+/// Requires the sensors that a port file names. As in its outlook, nothing is scanned twice. Drift is not watched,
+/// because the baseline was learned on lanes with every sensor.
+pub(super) fn for_port_file(policy: Policy, timetable: &PortTimetable) -> Policy {
+    let required = timetable.required_sensors().map(|(modality, scope)| Requirement {
+        modality,
+        scope,
+        degraded_is_enough: true,
+        otherwise: Tier::Review,
+    });
+    Policy {
+        name: "port-file".to_owned(),
+        required: required.collect(),
+        look_again: None,
+        watch: None,
+        ..policy
+    }
 }
 
 /// Makes a device optional, because the user's own files rarely come from every sensor.

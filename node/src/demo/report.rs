@@ -7,6 +7,7 @@ use portcullis_proto::v1 as pb;
 use serde::Serialize;
 
 use super::event_tracker::EventTracker;
+use super::peak::{self, PeakReport};
 use super::selective::SelectionReport;
 
 /// The final report. Field names are part of the command's JSON interface.
@@ -26,6 +27,9 @@ pub(super) struct Report {
     /// Present only if the demo has a scan budget.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) selection: Option<SelectionReport>,
+    /// Present only for a port file.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) peaks: Option<Vec<PeakReport>>,
     pub(super) replicas: Vec<ReplicaState>,
     pub(super) replicas_agree: bool,
     /// Number of commands rejected because the actor that sent them was no longer assigned to its node.
@@ -49,7 +53,7 @@ pub(super) struct ContainerCounts {
     /// Containers decided from their documents alone, without a scan. Present only if the demo has a scan budget.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) on_documents: Option<usize>,
-    /// Planned containers that never received a decision.
+    /// Planned containers that never received a decision. With a port file, those that never entered the log.
     pub(super) lost: usize,
     pub(super) double_concluded: u64,
     pub(super) double_assigned: u64,
@@ -188,6 +192,7 @@ impl Report {
             self.truth.honest[2]
         );
         text.extend(self.selection.as_ref().map(SelectionReport::render_text));
+        text.extend(self.peaks.as_deref().map(peak::render_text));
         for replica in &self.replicas {
             text += &format!(
                 "node {}       {} commands, {} log entries, root {}\n",

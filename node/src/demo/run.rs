@@ -1,6 +1,7 @@
 //! Runs a demo: starts a local cluster, announces and scans containers, injects and heals faults, and prints a report.
 
 use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::Arc;
@@ -11,7 +12,8 @@ use anyhow::{Context, bail};
 use futures::future::OptionFuture;
 use portcullis_config::{PortClock, all_detectors_policy, selective_policy, shipped_models};
 use portcullis_domain::equipment::EquipmentId;
-use portcullis_domain::id::Timestamp;
+use portcullis_domain::id::LaneId;
+use portcullis_domain::ledger::OUTLOOK_MS;
 use portcullis_domain::policy::{Policy, Tier};
 use portcullis_domain::version::Version;
 use portcullis_local::cluster::{Cluster, ClusterSpec, default_dir};
@@ -22,20 +24,25 @@ use tokio::task::JoinHandle;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
+use super::banner::Banner;
 use super::event_tracker::EventTracker;
 use super::fault::{InjectedFault, inject, kill_on_request};
-use super::installed_lane::{self, InstalledLane};
+use super::installed_lane::InstalledLane;
 use super::pace::choose_speed;
+use super::peak::PeakWatch;
+use super::port::DemoPort;
 use super::progress::Progress;
 use super::report::{ConfusionMatrix, ContainerCounts, Latency, Report, replica_state, summarize_decisions};
 use super::scanner;
 use super::selective::SelectionTracker;
 use super::showcase::Showcase;
+use super::timetable::PortTimetable;
 use super::vessels::with_vessel_call;
 use super::{history, policy};
-use crate::certificates::Certificates;
 use crate::cli::{Cargo, DemoArgs, Format, Sensors};
-use crate::simulated_port::{Nodes, SimulatedPort, announce_all, follow_log, start_devices};
+use crate::simulated_port::{
+    Nodes, SimulatedPort, Trucks, announce_all, follow_log, serve_test_numbers, start_devices, with_party_names,
+};
 
 const READY_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long the final report waits for recovered nodes to rejoin the cluster.
@@ -46,6 +53,8 @@ const STALL_TIMEOUT: Duration = Duration::from_secs(60);
 const RESTART_DELAY: Duration = Duration::from_secs(5);
 /// Number of containers planned for a demo that runs until it is interrupted.
 const OPEN_ENDED_CONTAINERS: u32 = 20_000;
+/// With a port file and `--until-done`, the clock starts this much early, so that the outlook precedes the traffic.
+const PREDICTION_LEAD: Duration = Duration::from_secs(15);
 
 /// Runs a demo. Returns exit code 12 if an invariant was violated.
 ///
@@ -54,31 +63,37 @@ const OPEN_ENDED_CONTAINERS: u32 = 20_000;
 pub(crate) async fn run(args: DemoArgs, format: Format) -> anyhow::Result<ExitCode> {
     let started = Instant::now();
     Cargo::resolve(args.cargo, args.sensors).map_err(|error| anyhow::anyhow!("--cargo: {error}"))?;
-    let speed = args.speed.unwrap_or_else(|| choose_speed(&args));
-    let clock = PortClock {
-        origin: Timestamp(MONDAY_MORNING_MS),
+    let mut port = DemoPort::choose(&args)?;
+    let speed = args.speed.unwrap_or_else(|| choose_speed(&args, &port.lanes.specs));
+    let mut clock = PortClock {
+        origin: port.starts_at(),
         epoch_ms: unix_ms(),
         speed,
     };
+    if let Some(timetable) = port.timetable.as_mut().filter(|_| args.until_done) {
+        clock.origin.0 = clock.origin.0.saturating_sub(clock.port_ms(PREDICTION_LEAD));
+        timetable.keep_first_day(clock.origin);
+    }
+    let time_zone = port
+        .timetable
+        .as_ref()
+        .and_then(|timetable| timetable.file.time_zone.iana_name());
     let shutdown_signal = portcullis_client::signal::shutdown_signal();
     let dir: PathBuf = args.dir.clone().unwrap_or_else(default_dir);
     let mut cluster = Cluster::prepare(&ClusterSpec {
         dir,
         nodes: args.nodes,
-        lanes: args.lanes,
-        // The devices on each lane.
-        outfit: args.sensors.sensor_set(),
+        lanes: std::mem::take(&mut port.lanes),
         port: args.port,
         clock,
         // Declare failed nodes down sooner than in production.
         hasty: true,
-        // No configuration overrides.
-        set: Vec::new(),
+        set: Vec::from_iter(time_zone.map(|zone| format!("clock.time_zone={zone}"))),
         tls: args.tls,
     })?;
     let stop = CancellationToken::new();
     let outcome = {
-        let mut demo = Demo::new(&args, &mut cluster, clock, stop.clone());
+        let mut demo = Demo::new(&args, &mut cluster, port, clock, stop.clone());
         tokio::select! {
             outcome = demo.run(started) => outcome,
             () = shutdown_signal => Ok(None),
@@ -97,9 +112,6 @@ pub(crate) async fn run(args: DemoArgs, format: Format) -> anyhow::Result<ExitCo
     })
 }
 
-/// 2026-01-05T06:00:00Z.
-const MONDAY_MORNING_MS: u64 = 1_767_592_800_000;
-
 #[expect(clippy::print_stdout, reason = "the report is this command's data")]
 fn print(report: &Report, format: Format) -> anyhow::Result<()> {
     match format {
@@ -113,6 +125,11 @@ struct Demo<'a> {
     args: &'a DemoArgs,
     cluster: &'a mut Cluster,
     port: Arc<SimulatedPort>,
+    /// `None` for identical lanes under a steady load.
+    timetable: Option<Arc<PortTimetable>>,
+    spare_lane: Option<LaneId>,
+    /// Set for a port file with `--until-done`.
+    peak_watch: Option<PeakWatch>,
     nodes: Nodes,
     clock: PortTime,
     tracker: EventTracker,
@@ -131,17 +148,27 @@ struct Demo<'a> {
 }
 
 impl<'a> Demo<'a> {
-    fn new(args: &'a DemoArgs, cluster: &'a mut Cluster, clock: PortClock, stop: CancellationToken) -> Self {
+    fn new(
+        args: &'a DemoArgs,
+        cluster: &'a mut Cluster,
+        chosen: DemoPort,
+        clock: PortClock,
+        stop: CancellationToken,
+    ) -> Self {
         let nodes = Nodes::new(&cluster.addresses());
         // Visits that suit the showcase are rare, so it needs a large plan to choose from.
         let has_showcase = Showcase::is_enabled(args);
-        let count =
-            args.containers
-                .unwrap_or(OPEN_ENDED_CONTAINERS)
-                .max(if has_showcase { OPEN_ENDED_CONTAINERS } else { 0 });
-        let lanes = (args.lanes, args.sensors.sensor_set());
+        let count = match &chosen.timetable {
+            Some(timetable) => timetable.arrivals.len() as u32,
+            None => args.containers.unwrap_or(OPEN_ENDED_CONTAINERS),
+        };
+        let count = count.max(if has_showcase { OPEN_ENDED_CONTAINERS } else { 0 });
+        // A timetable replaces the plan's own times, which depend on the number of lanes.
+        let lanes = (args.identical_lanes().unwrap_or(1), args.sensors.sensor_set());
         let port = SimulatedPort::new(args.seed, count, lanes, clock, nodes.clone(), stop);
-        let port = Arc::new(port.with_cargo(args.cargo.unwrap_or_default().into()));
+        let absent_share = chosen.timetable.iter().flat_map(PortTimetable::absent_shares).collect();
+        let port = port.with_cargo(args.cargo.unwrap_or_default().into());
+        let port = Arc::new(port.with_terminal_trucks(Trucks { absent_share }));
         let mut pending_faults = args.faults.clone();
         pending_faults.sort_by_key(|fault| std::cmp::Reverse(fault.at_percent));
         Self {
@@ -149,6 +176,9 @@ impl<'a> Demo<'a> {
             cluster,
             showcase: has_showcase.then(|| Showcase::choose(&port.plan)),
             port,
+            timetable: chosen.timetable.map(Arc::new),
+            spare_lane: chosen.spare_lane,
+            peak_watch: None,
             nodes,
             clock: PortTime::new(clock),
             tracker: EventTracker::default(),
@@ -169,7 +199,7 @@ impl<'a> Demo<'a> {
             self.progress
                 .print_startup_step(&format!("simulating {days} days of history"));
         }
-        let first_entry = history::write(self.cluster, self.args, Timestamp(MONDAY_MORNING_MS))?;
+        let first_entry = history::write(self.cluster, self.args, self.clock.rate.origin)?;
         self.tracker = EventTracker::from_entry(first_entry);
         self.progress
             .print_startup_step("waiting for the cluster to elect a leader");
@@ -180,7 +210,14 @@ impl<'a> Demo<'a> {
         self.wait_until_ready(Instant::now()).await?;
         self.progress.print_startup_step("setting up the port");
         self.activate_policy().await?;
-        let installed_lane = self.install_scanners().await?;
+        if let Some(timetable) = &self.timetable {
+            timetable.set_calendars(&self.nodes).await?;
+        }
+        if !self.args.until_done {
+            serve_test_numbers(self.port.clone(), first_entry).await?;
+        }
+        let folder_lane = self.install_scanner_folder().await?;
+        let installed_lane = self.install_lane(folder_lane).await?;
         let (addresses, scan_messages) = (self.cluster.addresses(), RefCell::default());
         let mut scanner_watcher = Box::pin(scanner::run(
             addresses.clone(),
@@ -193,13 +230,34 @@ impl<'a> Demo<'a> {
             .map(|lane| lane.run(&addresses, installed_events));
         let mut installed_lane_task = Box::pin(OptionFuture::from(installed_lane_task));
         let ready_s = started.elapsed().as_secs_f64();
-        self.print_banner(ready_s, installed_lane.as_ref()).await?;
+        let banner = Banner {
+            args: self.args,
+            cluster: self.cluster,
+            ready_s,
+            speed: self.clock.rate.speed,
+            timetable: self.timetable.as_deref(),
+            spare_lane: self.spare_lane,
+            folder_lane,
+            installed_lane: installed_lane.as_ref(),
+            showcase: self.showcase.as_ref(),
+        };
+        banner
+            .lines()
+            .await?
+            .iter()
+            .for_each(|line| self.progress.println(line));
         self.progress.start(self.args.containers);
 
         start_devices(&self.cluster.lanes, &self.cluster.keys, &self.port);
         let mut events = follow_log(self.nodes.clone(), first_entry, self.port.stop.clone());
-        let terminal_task = self.start_terminal();
-        let target_count = self.args.containers.map(|count| count as usize);
+        let mut terminal_task = self.start_terminal();
+        let mut stall_timeout = STALL_TIMEOUT;
+        if let Some(timetable) = self.timetable.clone().filter(|_| self.args.until_done) {
+            (&mut terminal_task).await?;
+            self.peak_watch = Some(PeakWatch::predict(&self.nodes, timetable, &self.port.plan).await?);
+            // The lanes may be closed for the night.
+            stall_timeout += self.clock.rate.real_duration(OUTLOOK_MS);
+        }
         let mut ticks = tokio::time::interval(Duration::from_millis(100));
         let mut last_progress = (0, Instant::now());
         loop {
@@ -207,7 +265,10 @@ impl<'a> Demo<'a> {
                 event = events.recv() => {
                     let event = event.context("the event stream ended")?;
                     self.tracker.apply(&event).map_err(|gap| anyhow::anyhow!("{gap}"))?;
-                    if installed_lane.as_ref().is_some_and(|lane| lane.visit(&event.equipment).is_some()) {
+                    if let Some(peak_watch) = &mut self.peak_watch {
+                        peak_watch.handle_event(&event, &self.tracker);
+                    }
+                    if installed_lane.as_ref().is_some_and(|lane| lane.is_concerned(&event)) {
                         _ = installed_events_tx.send(event);
                         continue;
                     }
@@ -224,7 +285,7 @@ impl<'a> Demo<'a> {
                         injected.observe(&event);
                     }
                 }
-                Err(failure) = &mut scanner_watcher, if !self.args.until_done => bail!("watching the scanner's folder: {}", failure.what),
+                Err(failure) = &mut scanner_watcher, if folder_lane.is_some() => bail!("watching the scanner's folder: {}", failure.what),
                 Some(Err(error)) = &mut installed_lane_task => return Err(error.context("running the lane of installed equipment")),
                 _ = ticks.tick() => {
                     scan_messages.take().iter().for_each(|line| self.progress.println(line));
@@ -239,71 +300,95 @@ impl<'a> Demo<'a> {
             if self.tracker.decided_count() > last_progress.0 {
                 last_progress = (self.tracker.decided_count(), Instant::now());
             }
-            let done = target_count.is_some_and(|target_count| self.tracker.decided_count() >= target_count)
-                && self.all_faults_healed();
-            if done && self.args.until_done && self.selection_tracker.as_ref().is_none_or(SelectionTracker::is_idle) {
+            if self.args.until_done && self.is_done() {
                 break;
             }
-            if self.args.until_done && last_progress.1.elapsed() > STALL_TIMEOUT {
+            if self.args.until_done && last_progress.1.elapsed() > stall_timeout {
                 bail!(
                     "nothing was concluded for {} s with {} containers open; the nodes' logs are in {}",
-                    STALL_TIMEOUT.as_secs(),
+                    stall_timeout.as_secs(),
                     self.tracker.undecided_count(),
                     self.cluster.dir.display()
                 );
             }
         }
         terminal_task.abort();
+        if self.peak_watch.is_some() {
+            // The traffic would go on, and the replicas can only be compared at rest.
+            self.port.stop.cancel();
+        }
         self.wait_for_rejoin().await;
         self.evaluate_drills(true).await;
         self.progress.finish();
         self.report(started, ready_s).await.map(Some)
     }
 
-    /// Sets up the scanner folder and the lane of installed scanners. Each adds containers that are not in the port's
-    /// plan. With `--until-done`, neither is set up. With only `--containers`, the folder is set up but the lane is
-    /// not.
-    async fn install_scanners(&self) -> anyhow::Result<Option<InstalledLane>> {
-        if !self.args.until_done {
-            let registered = scanner::register(&self.cluster.addresses()).await;
-            registered.map_err(|failure| anyhow::anyhow!("registering the scanner: {}", failure.what))?;
-            std::fs::create_dir_all(scanner::folder(&self.cluster.dir)).context("creating the scanner's folder")?;
-            let spare_portal = format!("lane-{}-radiation", self.cluster.spare_lane.0);
-            for device in [scanner::NAME, &spare_portal] {
-                policy::make_optional(&self.nodes, device).await?;
-            }
-        }
-        if self.showcase.is_none() || self.args.containers.is_some() {
+    fn is_done(&self) -> bool {
+        let is_decided = match &self.peak_watch {
+            Some(peak_watch) => peak_watch.is_over(&self.tracker),
+            None => (self.args.containers).is_some_and(|count| self.tracker.decided_count() >= count as usize),
+        };
+        is_decided && self.all_faults_healed() && self.selection_tracker.as_ref().is_none_or(SelectionTracker::is_idle)
+    }
+
+    /// Sets up the scanner's folder, and returns its lane. It adds containers that are not in the port's plan, so a
+    /// user's port and an `--until-done` demo have none.
+    async fn install_scanner_folder(&self) -> anyhow::Result<Option<LaneId>> {
+        let Some(spare) = self.spare_lane.filter(|_| !self.args.until_done) else {
             return Ok(None);
+        };
+        let lane = LaneId(self.cluster.lanes.len() as u32 + 1);
+        let registered = scanner::register(&self.nodes, lane).await;
+        registered.context("registering the scanner")?;
+        std::fs::create_dir_all(scanner::folder(&self.cluster.dir)).context("creating the scanner's folder")?;
+        for device in [
+            scanner::NAME,
+            &format!("{spare}-radiation"),
+            &format!("{spare}-radiography"),
+        ] {
+            policy::make_optional(&self.nodes, device).await?;
         }
-        let lane = InstalledLane::set_up(&self.cluster.dir, self.port.clone()).await;
+        Ok(Some(lane))
+    }
+
+    /// Sets up the lane of installed scanners after the folder's, in an endless demo with prepared cases.
+    async fn install_lane(&self, folder_lane: Option<LaneId>) -> anyhow::Result<Option<InstalledLane>> {
+        let Some(previous) = folder_lane.filter(|_| self.showcase.is_some() && self.args.containers.is_none()) else {
+            return Ok(None);
+        };
+        let lane = InstalledLane::set_up(&self.cluster.dir, LaneId(previous.0 + 1), self.port.clone()).await;
         lane.map(Some).context("setting up the lane of installed equipment")
     }
 
+    /// Announces the prepared cases, and then the rest of the plan.
     fn start_terminal(&mut self) -> JoinHandle<()> {
-        let (port, count) = (self.port.clone(), self.args.containers.unwrap_or(OPEN_ENDED_CONTAINERS));
-        let start = port.plan.options().starts_at;
-        let add_vessel = move |visit| with_vessel_call(visit, start);
-        match &mut self.showcase {
-            Some(showcase) => {
-                if self.args.containers.is_none() {
-                    showcase.start_vessels(&port);
-                }
-                tokio::spawn(announce_all(
-                    port.clone(),
-                    showcase.arrivals(port, count).map(add_vessel),
-                ))
-            }
-            None => {
-                let visits = port.plan.visits().to_vec();
-                tokio::spawn(announce_all(port, visits.into_iter().map(add_vessel)))
-            }
+        let (port, start) = (self.port.clone(), self.port.plan.options().starts_at);
+        if let Some(showcase) = self.showcase.as_mut().filter(|_| self.args.containers.is_none()) {
+            showcase.start_vessels(&port, self.timetable.is_none());
         }
+        let first = self.showcase.iter().flat_map(Showcase::first_arrivals);
+        let first = Vec::from_iter(first.map(|visit| with_vessel_call(visit, start)));
+        let taken = Vec::from_iter(self.showcase.iter().flat_map(Showcase::taken));
+        let has_names = self.showcase.is_some() || self.timetable.is_some();
+        let others = (0..port.plan.visits().len()).filter(move |index| !taken.contains(&(*index as u32)));
+        let others = others.map(move |index| match has_names {
+            true => with_party_names(&port.plan.visits()[index], None),
+            false => port.plan.visits()[index].clone(),
+        });
+        if let Some(timetable) = self.timetable.clone() {
+            return tokio::spawn(timetable.announce(self.port.clone(), first, others));
+        }
+        let visits = first
+            .into_iter()
+            .chain(others.map(move |visit| with_vessel_call(visit, start)));
+        let count = self.args.containers.unwrap_or(OPEN_ENDED_CONTAINERS);
+        tokio::spawn(announce_all(self.port.clone(), visits.take(count as usize)))
     }
 
     /// Waits until there is a leader, all nodes are up, all actors are placed and the newest cluster version is active.
     async fn wait_until_ready(&mut self, started: Instant) -> anyhow::Result<()> {
         let lanes = self.cluster.lanes.len();
+        let terminals = BTreeSet::from_iter(self.cluster.lanes.iter().map(|lane| &lane.terminal)).len();
         let mut last_status = "no node responds".to_owned();
         while started.elapsed() < READY_TIMEOUT {
             if let Some(node) = self.cluster.reap_exited()?.first() {
@@ -313,8 +398,8 @@ impl<'a> Demo<'a> {
                 Ok(status) => {
                     let up = status.nodes.iter().filter(|node| node.up).count();
                     let placed = status.placements.iter().filter(|placed| placed.live).count();
-                    // Every lane, every fusion shard, and the scheduler of the one terminal.
-                    let expected_actors = lanes + usize::from(portcullis_domain::placement::FUSION_SHARDS) + 1;
+                    // Every lane, every fusion shard, and each terminal's scheduler.
+                    let expected_actors = lanes + usize::from(portcullis_domain::placement::FUSION_SHARDS) + terminals;
                     let (version, has_leader) = (status.cluster_version, status.leader.is_some());
                     if up == self.cluster.nodes.len()
                         && placed == expected_actors
@@ -346,6 +431,7 @@ impl<'a> Demo<'a> {
     async fn activate_policy(&mut self) -> anyhow::Result<()> {
         let selection = self.selection_tracker.as_ref().map(|tracker| tracker.policy.clone());
         let (policy, reason) = match (self.args.sensors, &selection) {
+            _ if self.args.file.is_some() => (all_detectors_policy()?, "the demo runs a port file"),
             (Sensors::Basic, None) => (Policy::initial(), "the demo has no analysts"),
             (Sensors::Basic, Some(_)) => (Policy::initial(), "the demo has a scan budget"),
             (Sensors::All, None) => (all_detectors_policy()?, "the lanes have every detector"),
@@ -362,6 +448,9 @@ impl<'a> Demo<'a> {
             image_review: None,
             ..policy
         };
+        if let Some(timetable) = self.timetable.as_ref().filter(|_| self.args.file.is_some()) {
+            policy = policy::for_port_file(policy, timetable);
+        }
         if let Some(showcase) = &self.showcase {
             policy = policy::for_interactive_demo(policy, self.args.containers.is_none())?;
             showcase.add_rules(&self.nodes, &policy).await?;
@@ -422,91 +511,6 @@ impl<'a> Demo<'a> {
             }
             tokio::time::sleep(Duration::from_millis(50)).await;
         }
-    }
-
-    async fn print_banner(&self, ready_s: f64, installed: Option<&InstalledLane>) -> anyhow::Result<()> {
-        let spare = self.cluster.spare_lane;
-        let endpoints: Vec<String> = self
-            .cluster
-            .nodes
-            .values()
-            .map(|node| format!("node {} http://{}", node.id, node.address))
-            .collect();
-        self.progress.println(&format!(
-            "SIMULATED DATA. Ready after {ready_s:.1} s; {} port seconds per real second; listening on loopback only, {}.",
-            self.clock.rate.speed,
-            match self.cluster.certificates {
-                Some(_) => "encrypted with mTLS",
-                None => "without TLS",
-            }
-        ));
-        self.progress.println(&format!("nodes      {}", endpoints.join(", ")));
-        self.progress.println(&format!(
-            "files      {} (logs in node-*/log.txt, device keys in keys/); removed by the next demo",
-            self.cluster.dir.display()
-        ));
-        self.progress.println(&format!(
-            "open lane  {spare} has no device: `portcullis lane replay --lane {}` connects one",
-            spare.0
-        ));
-        if !self.args.until_done {
-            let folder = scanner::folder(&self.cluster.dir);
-            self.progress.println(&format!(
-                "scanner    copy an X-ray image or a scanner's record into {}",
-                folder.display()
-            ));
-        }
-        if let Some(lane) = installed {
-            self.progress.println(&format!(
-                "installed  lane {} has an X-ray, a portal and a weighbridge that write files into {}",
-                installed_lane::LANE,
-                lane.folder.display()
-            ));
-        }
-        if self.showcase.is_some() {
-            self.progress
-                .println("reading    scans wait for your verdict in the console's reading room");
-        }
-        if let days @ 1.. = history::days(self.args) {
-            self.progress.println(&format!(
-                "history    {days} simulated days, with container numbers from SIMU and lanes from 901"
-            ));
-        }
-        let first_address = self
-            .cluster
-            .nodes
-            .values()
-            .next()
-            .map(|node| node.address.clone())
-            .unwrap_or_default();
-        match &self.cluster.certificates {
-            None => self
-                .progress
-                .println(&format!("look       open http://{first_address} in a browser")),
-            Some(certificates) => {
-                self.progress.println(
-                    "who        each with a link for a browser on this machine, and a certificate for commands",
-                );
-                for person in certificates.login_instructions(&first_address).await? {
-                    self.progress.println(&format!("who        {person}"));
-                }
-            }
-        }
-        if let Some(container) = self.showcase.as_ref().and_then(Showcase::tip_off_container) {
-            self.progress.println(&format!(
-                "tip-off    {container} hides narcotics; put it on hold under Targeting, and it arrives"
-            ));
-        }
-        let identity = self
-            .cluster
-            .certificates
-            .as_ref()
-            .map(Certificates::operator_certificate);
-        let identity = identity.map_or_else(String::new, |file| format!(" --identity {}", file.display()));
-        self.progress.println(&format!(
-            "try        portcullis cluster status --endpoint http://{first_address}{identity}, inspection ls, events tail, log head"
-        ));
-        Ok(())
     }
 
     fn all_faults_healed(&self) -> bool {
@@ -600,20 +604,23 @@ impl<'a> Demo<'a> {
         let (replicas, replicas_agree) = self.wait_for_replicas().await;
         let status = self.nodes.status().await.context("reading the status")?;
         let assessment = Assessment::from_decisions(&self.port.plan, |equipment| tier_of(&inspections, equipment));
-        let planned = self.port.plan.visits().len();
+        let accounted_for = match self.peak_watch {
+            Some(_) => self.tracker.announced_count(),
+            None => self.tracker.decided_count(),
+        };
         let mut faults = self.args.faults.iter().map(ToString::to_string).collect::<Vec<_>>();
         faults.sort();
         Ok(Report {
             seed: self.args.seed,
             speed: self.clock.rate.speed,
-            lanes: self.args.lanes,
+            lanes: (self.args.identical_lanes()).unwrap_or(self.cluster.lanes.len() as u32),
             faults,
             containers: ContainerCounts {
                 announced: self.tracker.announced_count(),
                 concluded: self.tracker.concluded_count(),
                 on_documents: (self.selection_tracker.as_ref())
                     .map(|_| self.tracker.decided_count() - self.tracker.concluded_count()),
-                lost: planned - self.tracker.decided_count().min(planned),
+                lost: self.port.plan.visits().len().saturating_sub(accounted_for),
                 double_concluded: self.tracker.double_concluded(),
                 double_assigned: self.tracker.double_assigned(),
                 second_looks: self.tracker.rescans(),
@@ -626,6 +633,7 @@ impl<'a> Demo<'a> {
                 order: ["release", "review", "exam"],
             },
             selection: (self.selection_tracker.as_ref()).map(|tracker| tracker.report(&inspections, &self.port)),
+            peaks: self.peak_watch.as_ref().map(PeakWatch::report),
             replicas,
             replicas_agree,
             fenced_commands: status.fenced_commands,

@@ -53,13 +53,18 @@ pub(super) struct Showcase {
     at_sea: Vec<Visit>,
     /// `None` if the demo has a fixed number of containers.
     reporter: Option<VesselReporter>,
+    /// Whether the other containers come by the same vessels as the example cases, and not by a port file's.
+    shares_vessels: bool,
 }
 
 impl Showcase {
-    /// Returns whether the demo has a showcase. An `--until-done` demo must follow its plan exactly, and the example
+    /// Returns whether the demo has a showcase. A user's port and an `--until-done` demo must follow their plans exactly, and the example
     /// cases need all sensors.
     pub(super) fn is_enabled(args: &DemoArgs) -> bool {
-        !args.until_done && args.sensors == Sensors::All && args.containers.is_none_or(|count| count >= CONTAINERS_MIN)
+        args.file.is_none()
+            && !args.until_done
+            && args.sensors == Sensors::All
+            && args.containers.is_none_or(|count| count >= CONTAINERS_MIN)
     }
 
     pub(super) fn choose(plan: &PortPlan) -> Self {
@@ -120,6 +125,7 @@ impl Showcase {
             for_image_review: for_image_review.into_iter().flatten().collect(),
             at_sea: Vec::from_iter((0..AT_SEA_CONTAINERS).filter_map(|_| take_best(None, &late_laden_score))),
             reporter: None,
+            shares_vessels: false,
             early_arrivals: early_arrivals.into_iter().flatten().collect(),
             held_container: held.map(|visit| visit.equipment.to_string()),
             tip_off,
@@ -128,23 +134,21 @@ impl Showcase {
     }
 
     /// Sends the documents of the vessels at sea, and starts reporting the discharge of the other containers.
-    pub(super) fn start_vessels(&mut self, port: &Arc<SimulatedPort>) {
+    pub(super) fn start_vessels(&mut self, port: &Arc<SimulatedPort>, shares_vessels: bool) {
+        self.shares_vessels = shares_vessels;
         let documents = documents_at_sea(&self.at_sea, port.plan.options().starts_at);
         let early = self.visits().map(|visit| visit.equipment.to_string()).collect();
         self.reporter = Some(VesselReporter::start(port.clone(), documents, early));
     }
 
-    /// Returns the visits to announce: the example cases, then the rest of the plan.
-    pub(super) fn arrivals(&self, port: Arc<SimulatedPort>, count: u32) -> impl Iterator<Item = Visit> + use<> {
-        let taken: Vec<u32> = self.visits().chain(&self.at_sea).map(|visit| visit.index).collect();
-        let others = (0..port.plan.visits().len()).filter(move |index| !taken.contains(&(*index as u32)));
-        let others = others.map(move |index| with_party_names(&port.plan.visits()[index], None));
-        self.early_arrivals
-            .clone()
-            .into_iter()
-            .chain(self.for_image_review.clone())
-            .chain(others)
-            .take(count as usize)
+    /// Returns the example cases that arrive at once.
+    pub(super) fn first_arrivals(&self) -> Vec<Visit> {
+        [&self.early_arrivals[..], &self.for_image_review].concat()
+    }
+
+    /// Returns the positions in the plan of all visits that the showcase uses.
+    pub(super) fn taken(&self) -> Vec<u32> {
+        self.visits().chain(&self.at_sea).map(|visit| visit.index).collect()
     }
 
     fn visits(&self) -> impl Iterator<Item = &Visit> {
@@ -176,6 +180,7 @@ impl Showcase {
         if let Some(reporter) = self.reporter.as_ref().filter(|_| event.kind == "announced")
             && let Some(visit) = event.equipment.parse().ok().and_then(|id| port.plan.visit(&id))
             && self.at_sea.iter().all(|at_sea| at_sea.index != visit.index)
+            && (self.shares_vessels || self.contains(&event.equipment))
         {
             reporter.report_discharge(visit);
         }

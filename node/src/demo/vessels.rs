@@ -75,15 +75,21 @@ impl CallIndex {
     }
 }
 
+/// Puts the visit on the vessel that calls in the hour of its arrival.
+pub(super) fn with_vessel_call(visit: Visit, start: Timestamp) -> Visit {
+    let call = CallIndex::for_visit(&visit).details(start);
+    with_routing(visit, Some(call))
+}
+
 /// Adds a vessel call and a bill of lading to the visit. Each visit gets a separate bill, so that contraband found in
 /// one container does not put others on hold.
-pub(super) fn with_vessel_call(mut visit: Visit, start: Timestamp) -> Visit {
+pub(super) fn with_routing(mut visit: Visit, inbound: Option<VesselCall>) -> Visit {
     let mut manifest = Manifest::clone(&visit.announcement.manifest);
     let bill = BillNo::new(&format!("EXL26{:06}", visit.index + 1)).ok();
     let bill = bill.filter(|_| !manifest.empty);
     manifest.routing = Routing {
         direction: Some(Direction::Import),
-        inbound: Some(CallIndex::for_visit(&visit).details(start)),
+        inbound,
         discharge_port: PORT.into(),
         bills: Vec::from_iter(bill.map(|number| Bill { number, house: false })),
         ..Routing::default()

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::support::{Demo, Timeouts, healthy_status, portcullis, portcullis_with_timeouts};
+use crate::support::{Demo, Timeouts, eventually, healthy_status, portcullis, portcullis_with_timeouts};
 
 /// Longer than a demo of this size takes on a busy machine.
 const DEMO_TIMEOUT: Duration = Duration::from_secs(110);
@@ -94,6 +94,77 @@ async fn with_a_scan_budget_the_rest_is_released_on_documents_and_every_threat_i
     let threats = sum(&mut report["truth"]["threats"].as_array().unwrap().iter());
     assert_eq!(sum(&mut selection["threats"].as_object().unwrap().values()), threats);
     assert!(threats > 0 && count("/selection/examinations") > 0, "{report}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: statistics"]
+async fn outlook_agrees_with_the_real_run_of_the_small_ports_peak() {
+    let dir = tempfile::tempdir().unwrap();
+    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/../cluster-config/ports/small.toml");
+    let mut arguments = vec![
+        "demo",
+        file,
+        "--until-done",
+        "--speed",
+        "200",
+        "--port",
+        "0",
+        "-o",
+        "json",
+    ];
+    arguments.extend(["--dir", dir.path().to_str().unwrap()]);
+    let report = portcullis_with_timeouts(Timeouts::Long, &arguments, 2 * DEMO_TIMEOUT)
+        .await
+        .ok_json();
+    assert_eq!(
+        (&report["lanes"], &report["containers"]["lost"]),
+        (&2.into(), &0.into())
+    );
+    let [peak] = &report["peaks"].as_array().unwrap()[..] else {
+        panic!("expected one peak: {report}")
+    };
+    let [predicted, real] = ["predicted_minutes", "real_minutes"].map(|field| peak[field].as_f64().unwrap());
+    // The vessel's containers wait from 06:00, and the lanes open at 08:00.
+    assert!(
+        peak["from"].as_str().unwrap().starts_with("Mon 06:") && real > 120.0,
+        "{peak}"
+    );
+    assert!((predicted - real).abs() <= 0.1 * real, "{peak}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: demo"]
+async fn default_port_has_healthy_lanes_and_a_peak_whose_remedy_works() {
+    let dir = tempfile::tempdir().unwrap();
+    let demo = Demo::start(dir.path(), &["--nodes", "1", "--speed", "6"]).await;
+    let run = async |line: &str| {
+        let arguments = line.split(' ').chain(["--endpoint", &demo.endpoints[0], "-o", "json"]);
+        portcullis(&Vec::from_iter(arguments), DEMO_TIMEOUT).await.ok_json()
+    };
+    demo.wait_for_line("lanes      11 in all").await;
+    eventually("lanes 1 to 11 can take work", async || {
+        let listed = run("lane ls").await;
+        let lanes = listed["lanes"].as_array().unwrap().iter();
+        let able = lanes.filter(|lane| lane["obstacle"].as_str().is_none_or(str::is_empty));
+        let numbers = able.map(|lane| lane["definition"]["lane"].as_u64().unwrap());
+        numbers.eq(1..=11).then_some(()).ok_or(listed.to_string())
+    })
+    .await;
+
+    let outlook = async || run("lane outlook --terminal T1").await["terminals"][0].take();
+    let missed = |outlook: &Value| outlook["missed_count"]["likely"].as_u64().unwrap_or(0);
+    let before = eventually("the outlook knows the day's traffic", async || {
+        let outlook = outlook().await;
+        let is_complete = outlook["expected"].as_u64() > Some(1_500) && missed(&outlook) > 0;
+        is_complete
+            .then(|| outlook.clone())
+            .ok_or(outlook["expected"].to_string())
+    })
+    .await;
+    assert_eq!(before["remedies"][0]["lane"], 8, "{}", before["remedies"]);
+    run("lane open 8 --reason peak").await;
+    assert_eq!(missed(&outlook().await), 0);
+    assert!(demo.interrupt().await.0.success());
 }
 
 /// Reruns the demo until the drill that injects `fault` has passed at least once, and some report satisfies `accept`.

@@ -9,13 +9,12 @@ use anyhow::{Context, bail};
 use ed25519_dalek::SigningKey;
 use portcullis_client::loopback::allocate_addresses;
 use portcullis_config::PortClock;
-use portcullis_domain::id::{ClusterId, DeviceId, LaneId};
+use portcullis_domain::id::{ClusterId, DeviceId};
 use portcullis_domain::lane::LaneSpec;
-use portcullis_simulator::SensorSet;
 
 use crate::certificates::Certificates;
 use crate::process::{Server, stop_all};
-use crate::simulated_port::demo_lanes;
+use crate::simulated_port::SimulatedLanes;
 
 /// A node that exits sooner than this is treated as having failed to start.
 const MIN_UPTIME: Duration = Duration::from_secs(3);
@@ -26,10 +25,8 @@ pub struct ClusterSpec {
     pub dir: PathBuf,
     /// The number of nodes.
     pub nodes: u32,
-    /// The number of lanes.
-    pub lanes: u32,
-    /// The set of devices on each lane.
-    pub outfit: SensorSet,
+    /// The lanes.
+    pub lanes: SimulatedLanes,
     /// The first TCP port, or 0 to pick free ports.
     pub port: u16,
     /// The clock of the simulated port.
@@ -54,8 +51,6 @@ pub struct Cluster {
     pub lanes: Vec<LaneSpec>,
     /// The signing keys of the lanes' devices.
     pub keys: BTreeMap<DeviceId, SigningKey>,
-    /// A lane id that is not in use.
-    pub spare_lane: LaneId,
     /// The cluster's certificates, or `None` if TLS is disabled.
     pub certificates: Option<Certificates>,
     // Held while the demo runs, so that two demos cannot share a directory.
@@ -84,8 +79,7 @@ impl Cluster {
                     .with_context(|| format!("--dir: removing {} of an earlier demo", old.path().display()))?;
             }
         }
-        let sensor_set = spec.outfit;
-        let (lanes, keys) = demo_lanes(spec.lanes, sensor_set)?;
+        let (lanes, keys) = (spec.lanes.specs.clone(), spec.lanes.keys.clone());
         let key_dir = dir.join("keys");
         std::fs::create_dir_all(&key_dir)?;
         for (device, key) in &keys {
@@ -123,7 +117,6 @@ impl Cluster {
             nodes,
             lanes,
             keys,
-            spare_lane: LaneId(spec.lanes + 1),
             certificates,
             _lock: lock,
         })

@@ -1,0 +1,226 @@
+//! Brings a port file's week to real nodes: the lanes' calendars, and the containers with their times and vessels.
+//!
+//! Only the share that is scanned is announced.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use anyhow::Context;
+use futures::StreamExt as _;
+use portcullis_config::PortFile;
+use portcullis_domain::calendar::{LaneCalendar, WeeklyHours};
+use portcullis_domain::evidence::Modality;
+use portcullis_domain::id::{TerminalId, Timestamp};
+use portcullis_domain::ledger::{OUTLOOK_MS, WorkloadLane};
+use portcullis_domain::manifest::{GoodsItem, Manifest};
+use portcullis_domain::policy::Scope;
+use portcullis_domain::routing::{NAME_MAX, VesselCall};
+use portcullis_domain::schedule::WaitingContainer;
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::calendar_change::Change;
+use portcullis_simulator::Visit;
+use rand::rngs::StdRng;
+use rand::{RngExt as _, SeedableRng as _};
+
+use super::vessels::with_routing;
+use crate::simulated_port::{Nodes, SimulatedPort, announce, announcement, demo_context};
+
+const DAYS: u8 = 7;
+/// For a port whose week has too many containers.
+const FEWEST_DAYS: u8 = 2;
+const QUARTER_HOUR_MS: u64 = 15 * 60_000;
+/// The cluster refuses closures that end much later.
+const CALENDAR_MS: u64 = 365 * 24 * 3_600_000;
+const ANNOUNCEMENTS_IN_FLIGHT: usize = 16;
+
+/// One drawn week of a port file.
+pub(super) struct PortTimetable {
+    pub(super) file: PortFile,
+    /// The last quarter of an hour before the first container is ready, or else the start of the first day.
+    pub(super) starts_at: Timestamp,
+    pub(super) lanes: Vec<WorkloadLane>,
+    /// In the order in which they are ready.
+    pub(super) arrivals: Vec<Arrival>,
+    /// The sensors that only some containers need.
+    special_sensors: Vec<Modality>,
+}
+
+/// A container to scan.
+pub(super) struct Arrival {
+    pub(super) terminal: TerminalId,
+    pub(super) container: WaitingContainer,
+    pub(super) vessel: Option<VesselCall>,
+}
+
+impl PortTimetable {
+    pub(super) fn draw(file: PortFile, seed: u64) -> anyhow::Result<Self> {
+        let (mut lanes, mut arrivals, mut midnight) = (Vec::new(), Vec::new(), Timestamp::ZERO);
+        let timetables = file.timetables(DAYS).or_else(|_| file.timetables(FEWEST_DAYS))?;
+        let mut rng = StdRng::seed_from_u64(seed);
+        for timetable in timetables {
+            let (workload, calls) = timetable.draw_with_calls(&mut || rng.random());
+            midnight = timetable.period.start;
+            lanes.extend(workload.lanes);
+            let containers = workload.containers.into_iter().zip(calls);
+            arrivals.extend(containers.map(|(container, call)| Arrival {
+                terminal: workload.terminal.clone(),
+                container: container.waiting,
+                vessel: call.map(|(position, at)| vessel_call(&file, position, at)),
+            }));
+        }
+        arrivals.sort_by_key(|arrival| arrival.container.ready_at);
+        let first_ms = arrivals
+            .first()
+            .map_or(midnight, |arrival| arrival.container.ready_at)
+            .0;
+        let needs = BTreeSet::from_iter(arrivals.iter().flat_map(|arrival| &arrival.container.needs).copied());
+        Ok(Self {
+            starts_at: Timestamp(first_ms - first_ms % QUARTER_HOUR_MS),
+            special_sensors: Vec::from_iter(needs.into_iter().filter(|need| !is_always_needed(&file, *need))),
+            file,
+            lanes,
+            arrivals,
+        })
+    }
+
+    /// Drops the containers that are not ready within an outlook from `now`.
+    pub(super) fn keep_first_day(&mut self, now: Timestamp) {
+        self.arrivals
+            .retain(|arrival| arrival.container.ready_at.millis_since(now) < OUTLOOK_MS);
+    }
+
+    /// Returns the sensors that the policy must require, and for which containers.
+    pub(super) fn required_sensors(&self) -> impl Iterator<Item = (Modality, Scope)> {
+        let first_terminal = self.file.terminals.iter().take(1);
+        let common = first_terminal.flat_map(|terminal| &terminal.sensors);
+        let common = common.filter(|sensor| is_always_needed(&self.file, **sensor));
+        let special = self.special_sensors.iter().enumerate();
+        common
+            .map(|sensor| (*sensor, Scope::Every))
+            .chain(special.map(|(position, sensor)| (*sensor, Scope::Commodity(marker_code(position)))))
+    }
+
+    /// Returns the share of each terminal's call-ups to which no truck comes.
+    pub(super) fn absent_shares(&self) -> BTreeMap<TerminalId, f64> {
+        let terminals = self.file.terminals.iter();
+        BTreeMap::from_iter(terminals.map(|terminal| (terminal.id.clone(), f64::from(terminal.absent_percent) / 100.0)))
+    }
+
+    /// Formats a time by the port's clocks, such as `Mon 08:00`.
+    pub(super) fn local_time(&self, at: Timestamp) -> String {
+        format_local(&self.file, at, "%a %H:%M")
+    }
+
+    /// Sets the service standards, and the lanes' hours and closures.
+    pub(super) async fn set_calendars(&self, nodes: &Nodes) -> anyhow::Result<()> {
+        for (number, terminal) in self.file.terminals.iter().enumerate() {
+            let request = pb::SetServiceStandardRequest {
+                context: Some(demo_context(&format!("standard-{number}"))),
+                terminal: terminal.id.to_string(),
+                standard_ms: terminal.service_standard_ms,
+            };
+            let result = nodes.write(&request).await;
+            result.with_context(|| format!("setting the service standard of {}", terminal.id))?;
+        }
+        for lane in &self.lanes {
+            let changes = lane
+                .calendar
+                .iter()
+                .flat_map(|calendar| calendar_changes(calendar, self.starts_at));
+            for (number, change) in Vec::from_iter(changes).into_iter().enumerate() {
+                let request = pb::ChangeLaneCalendarRequest {
+                    context: Some(demo_context(&format!("calendar-{}-{number}", lane.lane.0))),
+                    lane: lane.lane.0,
+                    change: Some(pb::CalendarChange { change: Some(change) }),
+                };
+                let result = nodes.write(&request).await;
+                result.with_context(|| format!("setting the calendar of {}", lane.lane))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Announces `first`, and then each container a day before it is ready, so that the outlook knows it. The
+    /// containers take their numbers and contents from `loads`.
+    pub(super) async fn announce(
+        self: Arc<Self>,
+        port: Arc<SimulatedPort>,
+        first: Vec<Visit>,
+        loads: impl Iterator<Item = Visit> + Send,
+    ) {
+        let (timetable, port) = (&self, &port);
+        let arrivals = (0..self.arrivals.len()).zip(loads);
+        let visits = arrivals.map(|(position, load)| timetable.visit(&timetable.arrivals[position], load));
+        let announce_in_time = |visit: Visit| async move {
+            let ready_at = timetable.starts_at.plus_millis(visit.ready_after_ms);
+            let wait_ms = ready_at.millis_since(port.clock.now()).saturating_sub(OUTLOOK_MS);
+            tokio::time::sleep(port.clock.rate.real_duration(wait_ms)).await;
+            announce(port, announcement(&visit, timetable.starts_at), visit.index as usize).await;
+        };
+        futures::stream::iter(first.into_iter().chain(visits))
+            .for_each_concurrent(ANNOUNCEMENTS_IN_FLIGHT, announce_in_time)
+            .await;
+    }
+
+    fn visit(&self, arrival: &Arrival, load: Visit) -> Visit {
+        let (container, mut visit) = (&arrival.container, with_routing(load, arrival.vessel.clone()));
+        visit.ready_after_ms = container.ready_at.millis_since(self.starts_at);
+        let announcement = &mut visit.announcement;
+        announcement.terminal = arrival.terminal.clone();
+        (announcement.ready_at, announcement.due_at) = (Some(container.ready_at), container.due_at);
+        announcement.priority = container.priority;
+        let special = self.special_sensors.iter().enumerate();
+        for (position, sensor) in special.filter(|(_, sensor)| container.needs.contains(sensor)) {
+            let mut manifest = Manifest::clone(&announcement.manifest);
+            manifest.goods.push(GoodsItem {
+                sequence: manifest.goods.len() as u32 + 1,
+                commodity_code: marker_code(position).into(),
+                description: format!("Cargo that needs the sensor {sensor}").into(),
+                ..GoodsItem::default()
+            });
+            announcement.manifest = manifest.into();
+        }
+        visit
+    }
+}
+
+fn is_always_needed(file: &PortFile, sensor: Modality) -> bool {
+    file.terminals.iter().all(|terminal| terminal.sensors.contains(&sensor))
+}
+
+/// A policy requires a sensor of some containers by their goods, so each special sensor has a commodity code. Chapter 99
+/// of the Harmonised System is free for national use.
+fn marker_code(position: usize) -> String {
+    format!("9999{position:02}")
+}
+
+fn calendar_changes(calendar: &LaneCalendar, now: Timestamp) -> impl Iterator<Item = Change> {
+    let hours = (calendar.hours != WeeklyHours::default()).then(|| Change::Hours(calendar.hours.to_string()));
+    let end = now.plus_millis(CALENDAR_MS);
+    let periods = (calendar.periods.iter()).filter(move |period| period.until > now && period.from < end);
+    hours.into_iter().chain(periods.map(move |period| {
+        Change::Add(pb::LanePeriod {
+            from_ms: period.from.0,
+            until_ms: period.until.min(end).0,
+            open: period.open,
+            reason: period.reason.clone(),
+        })
+    }))
+}
+
+fn vessel_call(file: &PortFile, position: usize, arrives_at: Timestamp) -> VesselCall {
+    // A character has up to four bytes.
+    let name = String::from_iter(file.vessels[position].name.chars().take(NAME_MAX / 4));
+    VesselCall {
+        vessel_id: format!("ZZ{:04}", position + 1).into(),
+        vessel_name: name.into(),
+        voyage: format_local(file, arrives_at, "%jW").into(),
+        arrives_at: Some(arrives_at),
+        departs_at: None,
+    }
+}
+
+fn format_local(file: &PortFile, at: Timestamp, format: &str) -> String {
+    let at = jiff::Timestamp::from_millisecond(at.0 as i64).unwrap_or_default();
+    file.time_zone.to_datetime(at).strftime(format).to_string()
+}
