@@ -51,8 +51,8 @@ pub use policy_file::{
     selective_policy, shipped_models,
 };
 pub use port_file::{
-    CargoKind, ListedArrival, PortClosure, PortFile, PortLane, PortTerminal, PortTime, PortVessel, Timetable,
-    TooMuchTraffic, TruckStream, utc_offsets,
+    CargoKind, ListedArrival, PortClosure, PortFile, PortLane, PortTerminal, PortTime, PortVessel, SavedPort,
+    Timetable, TooMuchTraffic, TruckStream, utc_offsets,
 };
 pub use reference::reference;
 pub use schema::archive::ArchiveSection;

@@ -1,13 +1,14 @@
 //! A port file: the terminals, lanes and traffic of a real or imagined port.
 //!
 //! `schema` declares the keys, `read` and `sheets` validate them into a [`PortFile`], and `timetable` lays the port out
-//! over particular days.
+//! over particular days. `write` saves the live port as one.
 
 mod read;
 mod schema;
 mod sheets;
 mod time;
 mod timetable;
+mod write;
 
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
@@ -18,6 +19,7 @@ use portcullis_domain::id::{LaneId, TerminalId};
 pub(crate) use self::schema::PORT_TABLE;
 pub use self::time::{PortClosure, PortTime, utc_offsets};
 pub use self::timetable::{Timetable, TooMuchTraffic};
+pub use self::write::SavedPort;
 
 /// A validated port file. Every terminal that it mentions is in `terminals`.
 #[derive(Debug, Clone)]
@@ -68,7 +70,7 @@ pub struct PortLane {
     pub sensors: Vec<Modality>,
     /// Its weekly hours.
     pub hours: WeeklyHours,
-    /// The closures, which override the hours.
+    /// The closures and extra openings, which override the hours and earlier ones.
     pub closures: Vec<PortClosure>,
 }
 
@@ -107,6 +109,10 @@ pub struct ListedArrival {
     pub ready: PortTime,
     /// Its position in [`PortFile::cargo`]. Without one, its kind is drawn like any other container's.
     pub cargo: Option<usize>,
+    /// Its deadline, which replaces its kind's. It has a date.
+    pub due: Option<PortTime>,
+    /// Whether it is scanned whatever the terminal's share.
+    pub is_selected: bool,
 }
 
 /// Cargo with its own deadline, priority or sensors, such as reefers.

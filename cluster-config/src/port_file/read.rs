@@ -18,14 +18,15 @@ use crate::check::{check_table, item_path};
 use crate::error::ConfigError;
 use crate::file;
 use crate::load::{complete, finish_stage};
+use crate::tree::Fields;
 use crate::validator::Validator;
 
 const TERMINALS_MAX: usize = 50;
 const LANES_MAX: usize = 200;
-const CLOSURES_MAX: usize = 50;
+pub(super) const CLOSURES_MAX: usize = 50;
 pub(super) const VESSELS_MAX: usize = 2_000;
 const TRUCK_STREAMS_MAX: usize = 200;
-const CARGO_KINDS_MAX: usize = 20;
+pub(super) const CARGO_KINDS_MAX: usize = 20;
 /// A Monday. It is fixed, so that the same file always gives the same results.
 const DEFAULT_FIRST_DAY: Date = date(2027, 1, 4);
 
@@ -42,8 +43,21 @@ impl PortFile {
     /// # Errors
     /// Fails if a file is unreadable or invalid. Each problem names its file and line.
     pub fn load(path: &Path) -> Result<Self, ConfigError> {
+        Self::from_fields(path, file::read(path)?)
+    }
+
+    /// Returns the demo's port.
+    ///
+    /// # Errors
+    /// Fails if the built-in file is invalid.
+    pub fn demo() -> Result<Self, ConfigError> {
+        let path = Path::new("demo.toml");
+        Self::from_fields(path, file::parse(path, include_str!("../../ports/demo.toml"))?)
+    }
+
+    fn from_fields(path: &Path, fields: Fields) -> Result<Self, ConfigError> {
         let mut problems = Vec::new();
-        let fields = check_table(&PORT_TABLE, "", file::read(path)?, &mut problems);
+        let fields = check_table(&PORT_TABLE, "", fields, &mut problems);
         finish_stage(&mut problems)?;
         let (shape, settings) = complete::<PortShape>(&PORT_TABLE, fields)?;
         let mut reader = Reader {
@@ -64,7 +78,7 @@ impl PortFile {
         sheets::add_to(&mut port, &shape, folder, &mut reader.validator);
         finish_stage(&mut reader.validator.problems)?;
         port.first_day = reader.first_day(&port);
-        if port.vessels.is_empty() && port.trucks.is_empty() && port.arrivals.is_empty() {
+        if port.vessels.is_empty() && port.trucks.is_empty() && shape.arrivals_file.is_none() {
             let message = "no container comes to this port; add [[vessels]], [[trucks]] or a spreadsheet";
             reader.validator.reject("", message);
         }
@@ -207,7 +221,8 @@ impl Reader<'_> {
         let from = self.accept(&format!("{key}.from"), shape.from.parse::<PortTime>());
         let until = self.accept(&until_key, shape.until.parse::<PortTime>());
         let reason = shape.reason.clone().unwrap_or_default();
-        self.accept(&until_key, PortClosure::new(from?, until?, reason))
+        let closure = self.accept(&until_key, PortClosure::new(from?, until?, reason))?;
+        Some(closure.with_open(shape.open))
     }
 
     fn vessel(&mut self, key: &str, shape: &VesselShape) -> Option<PortVessel> {

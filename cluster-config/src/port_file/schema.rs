@@ -29,7 +29,7 @@ table! {
         pub(super) arrivals_file: Option<String> {
             Text, Absent("none"),
             "A spreadsheet with one container a row, and the columns `terminal`, `ready` (a time) and optionally \
-             `cargo` (a kind's name). `scanned_percent` applies to them too.",
+             `cargo` (a kind's name), `due` (a dated time) and `selected` (`yes` overrides `scanned_percent`).",
         }
         pub(super) terminals: Vec<TerminalShape> {
             Tables(&TERMINALS), Absent("required"),
@@ -128,6 +128,10 @@ table! {
         pub(super) reason: Option<String> {
             Text, Absent("none"),
             "The reason.",
+        }
+        pub(super) open: bool {
+            Bool, Value("false"),
+            "Makes it an extra opening.",
         }
     }
 }

@@ -153,7 +153,20 @@ fn arrival(port: &PortFile, cells: &Cells<'_>) -> Result<ListedArrival, CellErro
         terminal: terminal.id.clone(),
         ready: cells.time("ready")?,
         cargo,
+        due: cells.parse("due", parse_deadline)?,
+        is_selected: cells.parse("selected", |text| match text.to_lowercase().as_str() {
+            "" => Ok(false),
+            "yes" => Ok(true),
+            _ => Err("expected yes, or an empty cell".to_owned()),
+        })?,
     })
+}
+
+fn parse_deadline(text: &str) -> Result<Option<PortTime>, String> {
+    match text.parse::<PortTime>().ok().filter(|time| time.date().is_some()) {
+        None if !text.is_empty() => Err("expected a time such as \"2027-03-01 06:00\", or an empty cell".to_owned()),
+        time => Ok(time),
+    }
 }
 
 fn find_cargo(port: &PortFile, name: &str) -> Result<Option<usize>, String> {

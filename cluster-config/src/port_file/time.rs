@@ -30,12 +30,13 @@ pub enum PortTime {
     },
 }
 
-/// A closure of a lane, which may repeat every week.
+/// A closure or an extra opening of a lane, which may repeat every week.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PortClosure {
     from: PortTime,
     until: PortTime,
     reason: String,
+    open: bool,
 }
 
 /// A date without a time of day means its start, and days without one mean theirs.
@@ -87,12 +88,23 @@ impl PortClosure {
         match (from, until) {
             (PortTime::Once(start), PortTime::Once(end)) if end <= start => Err("the end is not after the start"),
             (PortTime::Weekly { .. }, PortTime::Once(_)) => Err("the end has a date, so give the start one too"),
-            _ => Ok(Self { from, until, reason }),
+            _ => Ok(Self {
+                from,
+                until,
+                reason,
+                open: false,
+            }),
         }
     }
 
+    /// Makes it an extra opening if `open` is true.
+    #[must_use]
+    pub fn with_open(self, open: bool) -> Self {
+        Self { open, ..self }
+    }
+
     /// Returns the periods of at least those occurrences that start on `dates`.
-    pub(super) fn periods(&self, dates: Range<Date>, zone: &TimeZone) -> Vec<LanePeriod> {
+    pub fn periods(&self, dates: Range<Date>, zone: &TimeZone) -> Vec<LanePeriod> {
         let periods = self.from.occurrences(dates).into_iter().filter_map(|start| {
             let ends = self
                 .until
@@ -100,7 +112,7 @@ impl PortClosure {
             Some(LanePeriod {
                 from: instant(start, zone),
                 until: instant(ends.into_iter().find(|end| *end > start)?, zone),
-                open: false,
+                open: self.open,
                 reason: self.reason.clone(),
             })
         });

@@ -12,7 +12,7 @@ use portcullis_domain::schedule::WaitingContainer;
 use thiserror::Error;
 
 use super::time::{HOUR_MS, calendar_with, instant, utc_offsets};
-use super::{CargoKind, PortFile, PortLane, PortTerminal, PortTime, PortVessel, TruckStream};
+use super::{CargoKind, ListedArrival, PortFile, PortLane, PortTerminal, PortTime, TruckStream};
 
 const CONTAINERS_MAX: usize = 1_000_000;
 const SCANS_MAX: usize = 100_000;
@@ -32,10 +32,21 @@ pub struct Timetable<'a> {
     /// The days and the week before them, in which a weekly discharge or closure may have begun.
     dates: Range<Date>,
     offsets: UtcOffsets,
-    /// When each discharged or listed container is ready, and its stated kind of cargo.
-    fixed_arrivals: Vec<(Timestamp, Option<usize>)>,
+    /// When each discharged or listed container is ready.
+    fixed_arrivals: Vec<(Timestamp, Source<'a>)>,
     /// The periods in which trucks come, each with the mean milliseconds between two.
     truck_periods: Vec<(Range<Timestamp>, f64)>,
+}
+
+/// A vessel's position in [`PortFile::vessels`], and the start of one of its discharges.
+type VesselCall = (usize, Timestamp);
+
+/// Where a container comes from.
+#[derive(Debug, Clone, Copy)]
+enum Source<'a> {
+    Road,
+    Vessel(VesselCall),
+    Row(&'a ListedArrival),
 }
 
 /// The days to play have more containers than can be simulated.
@@ -54,12 +65,30 @@ impl PortFile {
             let timetable = Timetable::new(self, terminal, days)?;
             containers += timetable.expected_containers();
             scans += timetable.expected_containers() * terminal.scanned_percent / 100.0;
+            let rows = timetable.fixed_arrivals.iter().filter_map(|(_, source)| source.row());
+            scans += rows.filter(|row| row.is_selected).count() as f64 * (1.0 - terminal.scanned_percent / 100.0);
             if containers > CONTAINERS_MAX as f64 || scans > SCANS_MAX as f64 {
                 return Err(TooMuchTraffic);
             }
             timetables.push(timetable);
         }
         Ok(timetables)
+    }
+}
+
+impl<'a> Source<'a> {
+    fn row(self) -> Option<&'a ListedArrival> {
+        match self {
+            Self::Row(row) => Some(row),
+            Self::Road | Self::Vessel(_) => None,
+        }
+    }
+
+    fn call(self) -> Option<VesselCall> {
+        match self {
+            Self::Vessel(call) => Some(call),
+            Self::Road | Self::Row(_) => None,
+        }
     }
 }
 
@@ -82,11 +111,12 @@ impl<'a> Timetable<'a> {
         for lane in port.lanes.iter().filter(|lane| lane.terminal == terminal.id) {
             timetable.add_lane(lane);
         }
-        for vessel in port.vessels.iter().filter(|vessel| vessel.terminal == terminal.id) {
-            timetable.add_arrivals(timetable.discharges(vessel), None)?;
+        for position in (0..port.vessels.len()).filter(|position| port.vessels[*position].terminal == terminal.id) {
+            timetable.add_arrivals(timetable.discharges(position))?;
         }
         for arrival in port.arrivals.iter().filter(|arrival| arrival.terminal == terminal.id) {
-            timetable.add_arrivals(timetable.instants(arrival.ready), arrival.cargo)?;
+            let times = timetable.instants(arrival.ready).into_iter();
+            timetable.add_arrivals(times.map(|at| (at, Source::Row(arrival))).collect())?;
         }
         for trucks in port.trucks.iter().filter(|trucks| trucks.terminal == terminal.id) {
             timetable.add_trucks(trucks);
@@ -98,35 +128,48 @@ impl<'a> Timetable<'a> {
     ///
     /// The same numbers give the same containers whatever the lanes, and a higher share scanned only adds some.
     pub fn draw(&self, random: &mut dyn FnMut() -> f64) -> Workload {
+        self.draw_with_calls(random).0
+    }
+
+    /// Like [`Self::draw`], but also returns for each discharged container its vessel's position in
+    /// [`PortFile::vessels`], and the start of the discharge.
+    pub fn draw_with_calls(&self, random: &mut dyn FnMut() -> f64) -> (Workload, Vec<Option<VesselCall>>) {
         let mut arrivals = self.fixed_arrivals.clone();
         for (period, mean_gap_ms) in &self.truck_periods {
             let mut at_ms = period.start.0 as f64;
             loop {
                 at_ms -= mean_gap_ms * (1.0 - random()).ln();
                 match at_ms < period.end.0 as f64 {
-                    true => arrivals.push((Timestamp(at_ms as u64), None)),
+                    true => arrivals.push((Timestamp(at_ms as u64), Source::Road)),
                     false => break,
                 }
             }
         }
-        arrivals.sort_unstable();
-        let mut containers = Vec::new();
-        for (ready_at, stated_cargo) in arrivals {
+        arrivals.sort_by_key(|(ready_at, _)| *ready_at);
+        let (mut containers, mut calls) = (Vec::new(), Vec::new());
+        for (ready_at, source) in arrivals {
+            let row = source.row();
             let (selection_percent, cargo_percent) = (100.0 * random(), 100.0 * random());
-            if selection_percent < self.terminal.scanned_percent {
-                let stated = stated_cargo.map(|index| &self.port.cargo[index]);
+            if selection_percent < self.terminal.scanned_percent || row.is_some_and(|row| row.is_selected) {
+                let stated = row.and_then(|row| row.cargo).map(|index| &self.port.cargo[index]);
                 let cargo = stated.or_else(|| self.cargo_at(cargo_percent));
-                containers.push(self.container(InspectionNo(containers.len() as u64), ready_at, cargo));
+                let mut container = self.container(InspectionNo(containers.len() as u64), ready_at, cargo);
+                if let Some(due) = row.and_then(|row| row.due) {
+                    container.waiting.due_at = self.instants(due).pop();
+                }
+                containers.push(container);
+                calls.push(source.call());
             }
         }
-        Workload {
+        let workload = Workload {
             terminal: self.terminal.id.clone(),
             now: self.period.start,
             service_standard_ms: self.terminal.service_standard_ms,
             lanes: self.lanes.clone(),
             containers,
             readings_ppm: 0,
-        }
+        };
+        (workload, calls)
     }
 
     fn expected_containers(&self) -> f64 {
@@ -162,21 +205,24 @@ impl<'a> Timetable<'a> {
     }
 
     /// Returns when each container leaves the vessel, for the calls that overlap the period.
-    fn discharges(&self, vessel: &PortVessel) -> Vec<Timestamp> {
+    fn discharges(&self, position: usize) -> Vec<(Timestamp, Source<'a>)> {
+        let vessel = &self.port.vessels[position];
         let (containers, per_hour) = (u64::from(vessel.containers), u64::from(vessel.per_hour));
         let ready_at = |start: Timestamp, index: u64| start.plus_millis(index * HOUR_MS / per_hour);
         let mut starts = self.instants(vessel.arrives);
         starts.retain(|start| *start < self.period.end && ready_at(*start, containers) > self.period.start);
         let calls = starts.into_iter();
         calls
-            .flat_map(|start| (0..containers).map(move |index| ready_at(start, index)))
+            .flat_map(|start| {
+                (0..containers).map(move |index| (ready_at(start, index), Source::Vessel((position, start))))
+            })
             .collect()
     }
 
-    fn add_arrivals(&mut self, mut times: Vec<Timestamp>, cargo: Option<usize>) -> Result<(), TooMuchTraffic> {
-        times.retain(|at| self.period.contains(at));
-        self.left_out += usize::from(times.is_empty());
-        self.fixed_arrivals.extend(times.into_iter().map(|at| (at, cargo)));
+    fn add_arrivals(&mut self, mut arrivals: Vec<(Timestamp, Source<'a>)>) -> Result<(), TooMuchTraffic> {
+        arrivals.retain(|(at, _)| self.period.contains(at));
+        self.left_out += usize::from(arrivals.is_empty());
+        self.fixed_arrivals.extend(arrivals);
         match self.fixed_arrivals.len() <= CONTAINERS_MAX {
             true => Ok(()),
             false => Err(TooMuchTraffic),

@@ -2,8 +2,9 @@
 
 use std::path::Path;
 
-use portcullis_config::{PortFile, TooMuchTraffic};
+use portcullis_config::{PortFile, SavedPort, TooMuchTraffic};
 use portcullis_domain::evidence::Modality;
+use portcullis_domain::id::Timestamp;
 use portcullis_domain::ledger::Workload;
 use proptest::prelude::*;
 
@@ -238,4 +239,48 @@ proptest! {
             Err(error) => prop_assert!(error.contains("port.toml:"), "{error}"),
         }
     }
+}
+
+/// Saves a terminal without further announced cargo, and loads it again.
+fn save_and_load(live: &Workload, port: &PortFile) -> PortFile {
+    let saved = SavedPort::new(&[(live, &[])], &port.time_zone, "sheet.csv").unwrap();
+    load(&saved.toml, &saved.csv).unwrap_or_else(|error| panic!("{error}\n{}", saved.toml))
+}
+
+#[test]
+fn a_saved_port_has_the_same_lanes_and_cargo() {
+    let port = load(LARGE, "").unwrap();
+    let live = draw(&port, 0, 1);
+    let again = draw(&save_and_load(&live, &port), 0, 1);
+    assert_eq!(again.lanes, live.lanes);
+    assert!(live.containers.iter().any(|one| one.waiting.priority > 0));
+    assert_eq!(again, live);
+}
+
+#[test]
+fn a_saved_queue_keeps_its_deadlines_and_a_saved_lane_its_plans() {
+    let text = PORT.replace(
+        "\"Mo 09:00\" }",
+        "\"Mo 09:00\" }, { from = \"Mo 20:00\", until = \"22:00\", open = true }",
+    );
+    let port = load(&text, "").unwrap();
+    let mut live = draw(&port, 0, 1);
+    let midnight = live.now;
+    (live.now, live.service_standard_ms) = (midnight.plus_millis(3 * HOUR_MS), 4 * HOUR_MS);
+    live.terminal = "T\"1,;".parse().unwrap();
+    let mut saved = save_and_load(&live, &port);
+    saved.terminals[0].scanned_percent = 0.01;
+    let again = draw(&saved, 0, 1);
+    assert_eq!(again.containers.len(), 20);
+    for (before, after) in live.containers.iter().zip(&again.containers) {
+        let due_at = Some(before.waiting.ready_at.plus_millis(4 * HOUR_MS));
+        assert_eq!((after.waiting.ready_at, after.waiting.due_at), (live.now, due_at));
+    }
+    let hour = |at: Timestamp| at.millis_since(midnight) / HOUR_MS;
+    let closures = again.lanes[0].closures.iter();
+    let closures = Vec::from_iter(closures.map(|closure| (hour(closure.from), hour(closure.until))));
+    assert_eq!(closures, [(0, 9), (18, 20), (22, 24)]);
+
+    live.containers.clear();
+    assert!(draw(&save_and_load(&live, &port), 0, 7).containers.is_empty());
 }

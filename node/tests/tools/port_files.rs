@@ -65,6 +65,8 @@ async fn each_change_moves_the_wait_the_expected_way_on_the_same_containers() {
     for (option, value, helps) in [
         ("--add-lane", "1", true),
         ("--hours", "1=Mo-Sa 06:00-22:00", true),
+        ("--open", "2", true),
+        ("--open", "2=Sa 08:00..18:00", true),
         ("--close", "1", false),
         ("--close", "1=We 09:00..15:00", false),
         ("--scanned", "60", false),
@@ -133,7 +135,8 @@ async fn a_mistake_names_its_option_or_line() {
         (&[SMALL, "--terminal", "T9"], "no file has a terminal"),
         (&[SMALL, "--to", "week.pdf"], "does not end in .html"),
         (&[SMALL, SMALL, SMALL, "--add-lane", "1"], "too many files"),
-        (&["--add-lane", "1"], "<FILE>"),
+        (&[SMALL, "--open", "1=soon..late"], "expected a local time"),
+        (&["--days", "1"], "<FILE>"),
     ] {
         let output = portcullis(&[&["lane", "outlook"], arguments].concat(), COMMAND_TIMEOUT).await;
         let is_refused = output.code != Some(0) && output.stdout.is_empty();

@@ -1,12 +1,13 @@
 //! Plays a terminal's next 24 hours: when its queue clears, which deadlines it misses, and what would help.
 //!
-//! A [`Rehearsal`] plays any number of days in the same way.
+//! A [`Rehearsal`] plays any number of days in the same way, and [`apply_changes`] lets it try changes to the live port.
 
 mod rehearsal;
 mod remedy;
 mod run;
 #[cfg(test)]
 mod tests;
+mod what_if;
 
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::{InspectionNo, LaneId, Timestamp};
@@ -15,6 +16,7 @@ use portcullis_domain::ledger::{LaneIntake, OUTLOOK_MS, Workload, WorkloadContai
 pub use self::rehearsal::{Rehearsal, RehearsalPlan};
 pub use self::remedy::{Remedy, RemedyKind};
 use self::run::{Pace, Run};
+pub use self::what_if::{Baseline, Change, InvalidChange, apply_changes};
 
 const HOUR_MS: u64 = 3_600_000;
 const STEP_MS: u64 = 15 * 60_000;

@@ -76,7 +76,7 @@ pub(crate) fn encode_period(period: &LanePeriod) -> pb::LanePeriod {
     }
 }
 
-fn decode_period(period: pb::LanePeriod) -> Result<LanePeriod, InvalidField> {
+pub(crate) fn decode_period(period: pb::LanePeriod) -> Result<LanePeriod, InvalidField> {
     Ok(LanePeriod {
         from: invalid::timestamp("from_ms", period.from_ms)?,
         until: invalid::timestamp("until_ms", period.until_ms)?,

@@ -79,6 +79,7 @@ pub mod visit;
 pub mod vocabulary;
 pub mod watch;
 pub mod webhook;
+pub mod what_if;
 pub mod write;
 
 pub use invalid::InvalidField;

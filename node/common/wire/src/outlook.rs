@@ -62,7 +62,7 @@ pub fn encode_outlook(
     }
 }
 
-fn encode_estimate(Estimate { low, likely, high }: Estimate) -> pb::Estimate {
+pub(crate) fn encode_estimate(Estimate { low, likely, high }: Estimate) -> pb::Estimate {
     pb::Estimate { low, likely, high }
 }
 

@@ -8,7 +8,7 @@ use portcullis_actors::block_in_place;
 use portcullis_consensus::Consensus;
 use portcullis_domain::id::TerminalId;
 use portcullis_domain::ledger::{Ledger, Workload, WorkloadLane};
-use portcullis_planning::outlook::{Depth, Outlook, QueuePoint};
+use portcullis_planning::outlook::{Depth, Outlook, QueuePoint, Rehearsal};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
@@ -37,6 +37,8 @@ type Latest = BTreeMap<(TerminalId, Depth), Arc<Played>>;
 pub(crate) struct Outlooks {
     /// Locked while an outlook is played, so that callers wait for one result instead of each taking a processor.
     latest: Arc<tokio::sync::Mutex<Latest>>,
+    /// Lets one tried change play at a time, beside the outlooks that the alarms need.
+    trying: Arc<tokio::sync::Mutex<()>>,
     history: Arc<Mutex<BTreeMap<TerminalId, VecDeque<QueuePoint>>>>,
     endangered: Arc<Mutex<BTreeMap<TerminalId, u64>>>,
 }
@@ -62,6 +64,12 @@ impl Outlooks {
         });
         latest.insert(key, Arc::clone(&played));
         played
+    }
+
+    /// Plays a workload for a comparison.
+    pub(crate) async fn rehearse(&self, workload: &Workload, step_ms: u64) -> Rehearsal {
+        let _turn = self.trying.lock().await;
+        block_in_place(|| Rehearsal::of_outlook(workload, step_ms))
     }
 
     /// Returns a terminal's samples, oldest first.

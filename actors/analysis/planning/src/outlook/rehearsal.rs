@@ -1,7 +1,7 @@
 //! Plays a terminal's days several times, with random traffic and cycles, and summarises the runs.
 
 use portcullis_domain::id::{LaneId, Timestamp};
-use portcullis_domain::ledger::{Workload, WorkloadLane};
+use portcullis_domain::ledger::{OUTLOOK_MS, Workload, WorkloadLane};
 use portcullis_scans::noise::SeededRng;
 
 use super::Estimate;
@@ -25,7 +25,7 @@ pub struct RehearsalPlan {
     pub seed: u64,
 }
 
-/// The results of a terminal's runs. Each has the median as its likely value.
+/// The results of a terminal's runs.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Rehearsal {
     /// The number of containers that need a scan.
@@ -38,7 +38,7 @@ pub struct Rehearsal {
     pub missed: Estimate,
     /// The most containers that wait for a call-up at one time.
     pub longest_queue: Estimate,
-    /// The number of containers whose pass has not started at the end.
+    /// The number of containers that still wait for a call-up at the end.
     pub left_over: Estimate,
     /// The percentage of its open time in which each lane scans.
     pub lane_use_percent: Vec<(LaneId, Estimate)>,
@@ -57,26 +57,40 @@ struct RunFigures {
 
 impl Rehearsal {
     /// Plays the runs. `draw` creates each one's workload from uniform random numbers, always with the same lanes.
-    /// The same plan always gives the same results.
+    /// The same plan always gives the same results, with the median as the likely value.
     pub fn play(plan: &RehearsalPlan, draw: impl Fn(&mut dyn FnMut() -> f64) -> Workload) -> Self {
         let runs = Vec::from_iter((0..plan.runs).map(|run| {
             let seed = plan.seed.wrapping_add(run);
             let mut rng = SeededRng::new(seed, TRAFFIC_STREAM);
             RunFigures::play(&draw(&mut || rng.unit()), plan, seed)
         }));
+        Self::of_runs(&runs, around_median)
+    }
+
+    /// Plays the runs of the workload's outlook, so that the figures that both have agree.
+    pub fn of_outlook(workload: &Workload, step_ms: u64) -> Self {
+        let runs = Pace::ALL.map(|pace| {
+            let run = Run::play(workload, &workload.lanes, pace);
+            RunFigures::of(workload, &run, OUTLOOK_MS, step_ms)
+        });
+        Self::of_runs(&runs, |values| Estimate::of(values.into_iter()))
+    }
+
+    fn of_runs(runs: &[RunFigures], estimate: fn(Vec<u64>) -> Estimate) -> Self {
+        let summarise = |figure: &dyn Fn(&RunFigures) -> u64| estimate(runs.iter().map(figure).collect());
         let lanes = runs.iter().take(1).flat_map(|run| &run.lane_use_percent).enumerate();
         let steps = 0..runs.first().map_or(0, |run| run.queue.len());
         Self {
-            containers: summarise(&runs, |run| run.waits_ms.len() as u64),
-            mean_wait_ms: summarise(&runs, RunFigures::mean_wait_ms),
-            longest_wait_ms: summarise(&runs, |run| run.waits_ms.iter().copied().max().unwrap_or(0)),
-            missed: summarise(&runs, |run| run.missed),
-            longest_queue: summarise(&runs, |run| run.queue.iter().copied().max().unwrap_or(0)),
-            left_over: summarise(&runs, |run| run.left_over),
+            containers: summarise(&|run| run.waits_ms.len() as u64),
+            mean_wait_ms: summarise(&RunFigures::mean_wait_ms),
+            longest_wait_ms: summarise(&|run| run.waits_ms.iter().copied().max().unwrap_or(0)),
+            missed: summarise(&|run| run.missed),
+            longest_queue: summarise(&|run| run.queue.iter().copied().max().unwrap_or(0)),
+            left_over: summarise(&|run| run.left_over),
             lane_use_percent: lanes
-                .map(|(index, (lane, _))| (*lane, summarise(&runs, |run| run.lane_use_percent[index].1)))
+                .map(|(index, (lane, _))| (*lane, summarise(&|run| run.lane_use_percent[index].1)))
                 .collect(),
-            queue: steps.map(|step| summarise(&runs, |run| run.queue[step])).collect(),
+            queue: steps.map(|step| summarise(&|run| run.queue[step])).collect(),
         }
     }
 }
@@ -91,27 +105,30 @@ impl RunFigures {
             seed,
         };
         let run = Run::play_with(workload, &workload.lanes, setup);
-        let (mut waits_ms, mut left_over, mut busy_ms) = (Vec::new(), 0, vec![0; workload.lanes.len()]);
+        Self::of(workload, &run, plan.horizon_ms, plan.step_ms)
+    }
+
+    fn of(workload: &Workload, run: &Run<'_>, horizon_ms: u64, step_ms: u64) -> Self {
+        let (mut waits_ms, mut busy_ms) = (Vec::new(), vec![0; workload.lanes.len()]);
         for (index, container) in workload.containers.iter().enumerate() {
             let pass = run.pass(index);
             let waits_until = pass.as_ref().map_or(run.end(), |(_, period)| period.start);
             waits_ms.push(waits_until.millis_since(container.waiting.ready_at));
-            match pass {
-                Some((lane, period)) => busy_ms[lane] += period.end.millis_since(period.start),
-                None => left_over += 1,
+            if let Some((lane, period)) = pass {
+                busy_ms[lane] += period.end.millis_since(period.start);
             }
         }
-        let step_starts = (workload.now.0..run.end().0).step_by(plan.step_ms.max(1) as usize);
+        let step_starts = (workload.now.0..run.end().0).step_by(step_ms.max(1) as usize);
         let lanes = workload.lanes.iter().zip(busy_ms);
         Self {
             waits_ms,
             missed: run.coming_misses().count() as u64,
-            left_over,
+            left_over: run.waiting_at(run.end()),
             lane_use_percent: lanes
-                .map(|(lane, busy_ms)| (lane.lane, use_percent(lane, busy_ms, plan.horizon_ms)))
+                .map(|(lane, busy_ms)| (lane.lane, use_percent(lane, busy_ms, horizon_ms)))
                 .collect(),
             queue: step_starts
-                .map(|start| run.longest_queue(Timestamp(start)..Timestamp(start + plan.step_ms)))
+                .map(|start| run.longest_queue(Timestamp(start)..Timestamp(start + step_ms)))
                 .collect(),
         }
     }
@@ -129,8 +146,7 @@ fn use_percent(lane: &WorkloadLane, busy_ms: u64, horizon_ms: u64) -> u64 {
     ((100 * busy_ms + open_ms / 2) / open_ms).min(100)
 }
 
-fn summarise(runs: &[RunFigures], figure: impl Fn(&RunFigures) -> u64) -> Estimate {
-    let mut values = Vec::from_iter(runs.iter().map(figure));
+fn around_median(mut values: Vec<u64>) -> Estimate {
     values.sort_unstable();
     let median = values.get(values.len() / 2).copied();
     Estimate::of(median.into_iter().chain(values))

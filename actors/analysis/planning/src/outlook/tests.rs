@@ -16,6 +16,8 @@ use crate::duties::alarm_causes;
 use crate::port::Simulation;
 use crate::{Arrival, Conditions, DispatchStrategy, LaneModel};
 
+mod what_if;
+
 const NOW: Timestamp = Timestamp(500_000 * HOUR_MS);
 
 fn at(minutes: i64) -> Timestamp {

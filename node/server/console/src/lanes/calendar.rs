@@ -11,7 +11,7 @@ use super::outlook::{OUTLOOK_METHOD, load_outlook};
 use crate::api_client::ApiClient;
 use crate::controls::{FormDraft, FormError, MAX_REASON_BYTES, READ_AFTER_WRITE, notice, redirect_with_outcome};
 use crate::formatting::{day, time, time_element, time_of_day, zone_name};
-use crate::frame::{Frame, View, load_error_page, refusal_page};
+use crate::frame::{Frame, View, load_error_page, refusal_page, request_id_field};
 use crate::input_format::{format_decimal_field, parse_datetime_occurrences, parse_decimal};
 use crate::language::{phrase, say};
 
@@ -38,7 +38,7 @@ pub(super) async fn page(api: ApiClient, frame: Frame, Path(lane): Path<u32>) ->
     show(&api, &frame, lane, &FormDraft::new(Vec::new())).await
 }
 
-/// Handles all forms of the page, and the outlook's button. The field `what` tells them apart.
+/// Handles all forms of the page, and the buttons of the outlook and of a tried change. The field `what` tells them apart.
 pub(super) async fn submit(
     api: ApiClient,
     frame: Frame,
@@ -58,7 +58,10 @@ pub(super) async fn submit(
 
 async fn apply(api: &ApiClient, frame: &Frame, lane: u32, draft: &FormDraft) -> Result<(), FormError> {
     // A request id in the outlook's form would change it with every live update. Repeating any change is harmless.
-    let request_id = format!("calendar-{:032x}", rand::random::<u128>());
+    let request_id = match draft.get("request") {
+        "" => format!("calendar-{:032x}", rand::random::<u128>()),
+        sent => sent.to_owned(),
+    };
     let context = frame.request_context(&request_id, draft.get("officer"));
     if draft.get("what") == "standard" {
         let units = parse_decimal(draft.get("standard"), STANDARD_DECIMALS);
@@ -84,6 +87,11 @@ fn parse_change(draft: &FormDraft) -> Result<Change, FormError> {
         "hours" => Ok(Change::Hours(draft.get("hours").to_owned())),
         "plan" => Ok(Change::Add(entered_period(draft)?)),
         "cancel" => Ok(Change::Cancel(hidden_period(draft)?)),
+        "tried" => Ok(Change::Add(pb::LanePeriod {
+            open: draft.get("state") == "open",
+            reason: draft.get("reason").to_owned(),
+            ..hidden_period(draft)?
+        })),
         "remedy" => Ok(Change::Add(pb::LanePeriod {
             open: true,
             reason: say!("outlook-remedy-reason"),
@@ -94,7 +102,7 @@ fn parse_change(draft: &FormDraft) -> Result<Change, FormError> {
 }
 
 /// Reads a period in the port's time zone. If the clocks go back, it covers both occurrences of a repeated time.
-fn entered_period(draft: &FormDraft) -> Result<pb::LanePeriod, FormError> {
+pub(super) fn entered_period(draft: &FormDraft) -> Result<pb::LanePeriod, FormError> {
     let occurrences = |name: &str| {
         let text = draft.get(name);
         parse_datetime_occurrences(text)
@@ -137,6 +145,23 @@ fn period_form(lane: u32, what: &str, period: &pb::LanePeriod, label: &str) -> M
 /// Renders the button that opens a lane for the period of one of the outlook's remedies.
 pub(super) fn remedy_form(lane: u32, period: &pb::LanePeriod, label: &str) -> Markup {
     period_form(lane, "remedy", period, label)
+}
+
+/// Renders the form that plans a tried closure or opening, if the user may.
+pub(super) fn tried_form(frame: &Frame, lane: u32, period: &pb::LanePeriod) -> Markup {
+    html! {
+        @if may_change(frame) {
+            form.answer.gap #apply method="post" action=(page_path(lane)) {
+                (request_id_field())
+                input type="hidden" name="from_ms" value=(period.from_ms);
+                input type="hidden" name="until_ms" value=(period.until_ms);
+                input type="hidden" name="state" value=(if period.open { "open" } else { "closed" });
+                (frame.name_field())
+                label { span { (say!("reason")) } input name="reason" value=(say!("what-if-reason")) maxlength=(MAX_REASON_BYTES) required autocomplete="off"; }
+                button.go name="what" value="tried" { (say!("calendar-add")) }
+            }
+        }
+    }
 }
 
 /// Renders a period within a sentence, such as "from now until 18:00".

@@ -9,7 +9,7 @@ use tonic::Status;
 
 use super::{EXERCISE_TERMINAL, calendar, calling_order, obstacle_text, outlook_chart};
 use crate::api_client::ApiClient;
-use crate::formatting::{format_duration, time};
+use crate::formatting::{format_duration, format_number, time};
 use crate::frame::{Frame, status_message};
 use crate::language::{phrase, say};
 
@@ -47,6 +47,16 @@ pub(super) async fn section(api: &ApiClient, frame: &Frame, lanes: &[pb::Lane]) 
     let mut loaded = tokio::time::timeout(BOARD_TIMEOUT, call).await.ok()?.ok()?;
     for terminal in loaded.iter_mut().flat_map(|outlook| &mut outlook.terminals) {
         add_closing_reasons(terminal, lanes);
+        // A shared outlook can be a few seconds older than the board, and the page must show one count.
+        let is_at_terminal = |lane: &&pb::Lane| {
+            lane.definition
+                .as_ref()
+                .is_some_and(|it| it.terminal == terminal.terminal)
+        };
+        terminal.waiting = lanes
+            .iter()
+            .find(is_at_terminal)
+            .map_or(terminal.waiting, |lane| lane.queued);
     }
     Some(html! {
         div #outlook {
@@ -186,7 +196,7 @@ fn verdict(outlook: &pb::TerminalOutlook, now: u64) -> Markup {
 fn clearing(outlook: &pb::TerminalOutlook, now: u64) -> Markup {
     let Some(clears) = outlook.clears_at_ms else {
         let left = outlook.left_over.unwrap_or_default();
-        return html! { @if left.likely > 0 { b { (say!("outlook-left-over", count = left.likely)) } " " (count_range(left)) } };
+        return html! { @if left.likely > 0 { b { (say!("outlook-left-over", count = left.likely)) } " " (range_text(left, format_number)) } };
     };
     // The day is named once: the ends of the range have one only if it differs.
     let (earliest, latest) = (time(clears.low, clears.likely), time(clears.high, clears.likely));
@@ -199,8 +209,9 @@ fn clearing(outlook: &pb::TerminalOutlook, now: u64) -> Markup {
     }
 }
 
-fn count_range(estimate: pb::Estimate) -> Markup {
-    html! { @if estimate.low < estimate.high { span.m.nw { (say!("outlook-range", low = estimate.low, high = estimate.high)) } } }
+pub(super) fn range_text(estimate: pb::Estimate, format: fn(u64) -> String) -> Markup {
+    let [low, high] = [estimate.low, estimate.high].map(format);
+    html! { @if low != high { span.m.nw { (say!("outlook-range", low = low, high = high)) } } }
 }
 
 fn remedies(frame: &Frame, outlook: &pb::TerminalOutlook, now: u64) -> Markup {
@@ -238,7 +249,7 @@ fn remedy_action(remedy: &pb::Remedy, now: u64) -> Markup {
 
 fn savings(remedy: &pb::Remedy) -> Markup {
     let saved = remedy.saved.unwrap_or_default();
-    html! { span.saves { (say!("outlook-saves", count = saved.likely)) @if saved.low < saved.high { " " (count_range(saved)) } } }
+    html! { span.saves { (say!("outlook-saves", count = saved.likely)) @if saved.low < saved.high { " " (range_text(saved, format_number)) } } }
 }
 
 /// Says why the lane is closed in the remedy's period, because that reason may rule the remedy out.

@@ -85,6 +85,37 @@ pub(super) fn figure(outlook: &pb::TerminalOutlook, now: u64) -> Option<Markup> 
     })
 }
 
+/// Draws the queue with and without a tried change, in steps from `now`. Returns `None` if neither has a queue.
+pub(super) fn comparison(
+    unchanged: &[pb::Estimate],
+    changed: &[pb::Estimate],
+    now: u64,
+    step_ms: u64,
+) -> Option<Markup> {
+    let position = |at: u64| 100.0 * (at - now) as f64 / HORIZON_MS as f64;
+    let point = |step: &pb::Estimate| Some((step.likely as f64, Some((step.low as f64, step.high as f64))));
+    let [unchanged, changed] = [unchanged, changed].map(|queue| Vec::from_iter(queue.iter().map(point)));
+    let curves = vec![&unchanged[..], &changed[..]];
+    let axis = Axis::fit(&curves, pb::ReportUnit::Unspecified)?;
+    let hours = whole_hours(now + HOUR_MS..now + HORIZON_MS, HOURS_PER_LABEL).into_iter();
+    let chart = LineChart {
+        positions: Vec::from_iter((0..unchanged.len() as u64).map(|step| position(now + step * step_ms))),
+        labels: Vec::from_iter(hours.map(|at| (position(at.max(now)), time_of_day(at)))),
+        curves,
+        has_dots: false,
+        background: Markup::default(),
+    };
+    Some(html! {
+        figure.plot {
+            figcaption.s {
+                span { (say!("outlook-key-queue")) }
+                (legend_key(0, &html! { (say!("what-if-unchanged")) })) (legend_key(1, &html! { (say!("what-if-changed")) }))
+            }
+            div role="img" aria-label=(say!("outlook-key-queue")) { (chart.render(&axis)) }
+        }
+    })
+}
+
 /// Marks the past, the vessels' arrivals and the first missed deadline.
 fn markers(outlook: &pb::TerminalOutlook, timeline: Timeline) -> Markup {
     let mut free_from = 0.0;

@@ -135,3 +135,39 @@ calendar-standard-hours = Längste hinnehmbare Wartezeit auf eine Spur, in Stund
 calendar-standard-means = Er gilt für alle Spuren des Terminals. Ein Container ohne eigene Frist ist nach dieser Wartezeit zu spät.
 calendar-save-standard = Standard speichern
 calendar-bad-standard = Geben Sie den Servicestandard in Stunden ein, etwa 36 oder 1.5.
+
+# A change that is tried on the live port.
+what-if = Was wäre, wenn …
+what-if-change = Zu prüfende Änderung
+what-if-close = Eine Spur schließen
+what-if-open = Eine geschlossene Spur öffnen
+what-if-add = Eine Spur ergänzen wie …
+what-if-hours = Öffnungszeiten ändern
+what-if-scanned = Einen anderen Anteil scannen
+what-if-percent = Gescannter Anteil in %
+what-if-try = Durchspielen
+what-if-bad-percent = Geben Sie einen Anteil über 0 und bis 100 ein, etwa 25.
+what-if-bad-period = Die Vorschau umfasst die nächsten 24 Stunden. Geben Sie einen Zeitraum darin ein.
+what-if-closed = Spur { $lane } { $period } schließen
+what-if-added = Eine weitere Spur mit Durchsatz, Sensoren und Zeiten von Spur { $lane }
+what-if-works = Spur { $lane } arbeitet { $hours }
+what-if-share = { $percent } % der angekündigten, noch nicht bereiten Container scannen
+what-if-costs = { $count ->
+    [one] Kostet 1 Frist
+   *[other] Kostet { $count } Fristen
+}
+what-if-risks = { $count ->
+    [one] Gefährdet 1 weitere Frist
+   *[other] Gefährdet { $count } weitere Fristen
+}
+what-if-same = Rettet und kostet keine Frist
+what-if-unchanged = Unverändert
+what-if-changed = Mit der Änderung
+what-if-missed = Verpasste Fristen
+what-if-mean-wait = Mittlere Wartezeit
+what-if-longest-queue = Längste Schlange
+what-if-left-over = Nach 24 Stunden wartend
+what-if-containers = Zu scannende Container
+what-if-reason = In der Vorschau durchgespielt
+what-if-announced = Nichts wurde geändert. Durchgespielt werden 24 Stunden mit der Schlange und den angekündigten Containern: { $announced }, davon derzeit { $selected } zu scannen.
+what-if-assumptions = Die Spannen gelten für 10 % schnellere oder langsamere Spuren, vor der Messung ihres Durchsatzes 25 %. Keine weitere Spur fällt aus, und nichts wird zweimal gescannt. Ein Container ohne Frist ist nach { $standard } fällig.

@@ -138,3 +138,39 @@ calendar-standard-hours = Longest acceptable wait for a lane, in hours
 calendar-standard-means = It applies to all lanes of the terminal. A container without a deadline of its own is late after this wait.
 calendar-save-standard = Save standard
 calendar-bad-standard = Enter the service standard in hours, such as 36 or 1.5.
+
+# A change that is tried on the live port.
+what-if = What if…
+what-if-change = Change to try
+what-if-close = Close a lane
+what-if-open = Open a closed lane
+what-if-add = Add a lane like…
+what-if-hours = Work other hours
+what-if-scanned = Scan another share
+what-if-percent = Share scanned, in %
+what-if-try = Try it
+what-if-bad-percent = Enter a share above 0 and up to 100, such as 25.
+what-if-bad-period = The outlook covers the next 24 hours. Enter a period within them.
+what-if-closed = Close lane { $lane } { $period }
+what-if-added = Another lane with the rate, sensors and hours of lane { $lane }
+what-if-works = Lane { $lane } works { $hours }
+what-if-share = Scan { $percent } % of the announced containers that are not ready yet
+what-if-costs = { $count ->
+    [one] Costs 1 deadline
+   *[other] Costs { $count } deadlines
+}
+what-if-risks = { $count ->
+    [one] Puts 1 more deadline at risk
+   *[other] Puts { $count } more deadlines at risk
+}
+what-if-same = Neither saves nor costs a deadline
+what-if-unchanged = As it is
+what-if-changed = With the change
+what-if-missed = Missed deadlines
+what-if-mean-wait = Mean wait
+what-if-longest-queue = Longest queue
+what-if-left-over = Waiting after 24 hours
+what-if-containers = Containers to scan
+what-if-reason = Tried in the outlook
+what-if-announced = Nothing has been changed. This plays 24 hours with the queue and the announced containers: { $announced }, of which { $selected } need a lane as it is.
+what-if-assumptions = The ranges allow for lanes that are 10 % faster or slower, or 25 % until their rate is measured. No further lane breaks down, and nothing is scanned twice. A container without a deadline is due after { $standard }.

@@ -135,3 +135,39 @@ calendar-standard-hours = Espera máxima aceptable para un carril, en horas
 calendar-standard-means = Se aplica a todos los carriles de la terminal. Un contenedor sin plazo propio va con retraso tras esta espera.
 calendar-save-standard = Guardar el plazo
 calendar-bad-standard = Escriba el plazo de servicio en horas, por ejemplo 36 o 1.5.
+
+# A change that is tried on the live port.
+what-if = ¿Y si…?
+what-if-change = Cambio que simular
+what-if-close = Cerrar un carril
+what-if-open = Abrir un carril cerrado
+what-if-add = Añadir un carril como…
+what-if-hours = Cambiar el horario
+what-if-scanned = Escanear otra proporción
+what-if-percent = Proporción escaneada, en %
+what-if-try = Simular
+what-if-bad-percent = Escriba una proporción mayor que 0 y de 100 como máximo, por ejemplo 25.
+what-if-bad-period = La previsión abarca las próximas 24 horas. Escriba un periodo dentro de ellas.
+what-if-closed = Cerrar el carril { $lane } { $period }
+what-if-added = Otro carril con el ritmo, los sensores y el horario del carril { $lane }
+what-if-works = Horario del carril { $lane }: { $hours }
+what-if-share = Escanear el { $percent } % de los contenedores anunciados que aún no están listos
+what-if-costs = { $count ->
+    [one] Cuesta 1 plazo
+   *[other] Cuesta { $count } plazos
+}
+what-if-risks = { $count ->
+    [one] Pone en riesgo 1 plazo más
+   *[other] Pone en riesgo { $count } plazos más
+}
+what-if-same = No salva ni cuesta ningún plazo
+what-if-unchanged = Sin el cambio
+what-if-changed = Con el cambio
+what-if-missed = Plazos incumplidos
+what-if-mean-wait = Espera media
+what-if-longest-queue = Cola más larga
+what-if-left-over = En espera tras 24 horas
+what-if-containers = Contenedores por escanear
+what-if-reason = Simulado en la previsión
+what-if-announced = No se ha cambiado nada. Se simulan 24 horas con la cola y los contenedores anunciados: { $announced }, de ellos { $selected } por escanear actualmente.
+what-if-assumptions = Los márgenes suponen carriles un 10 % más rápidos o más lentos, o un 25 % hasta que se mida su ritmo. No se avería ningún otro carril y nada se escanea dos veces. Un contenedor sin plazo vence tras { $standard }.

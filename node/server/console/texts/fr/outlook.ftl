@@ -135,3 +135,39 @@ calendar-standard-hours = Attente maximale acceptable pour une voie, en heures
 calendar-standard-means = Il vaut pour toutes les voies du terminal. Un conteneur sans échéance propre est en retard après cette attente.
 calendar-save-standard = Enregistrer le délai
 calendar-bad-standard = Saisissez le délai de service en heures, par exemple 36 ou 1.5.
+
+# A change that is tried on the live port.
+what-if = Et si…
+what-if-change = Changement à simuler
+what-if-close = Fermer une voie
+what-if-open = Ouvrir une voie fermée
+what-if-add = Ajouter une voie comme…
+what-if-hours = Changer les horaires
+what-if-scanned = Changer la part scannée
+what-if-percent = Part scannée, en %
+what-if-try = Simuler
+what-if-bad-percent = Saisissez une part supérieure à 0 et d’au plus 100, par exemple 25.
+what-if-bad-period = La prévision couvre les prochaines 24 heures. Saisissez une période dans cet intervalle.
+what-if-closed = Fermer la voie { $lane } { $period }
+what-if-added = Une voie de plus, avec la cadence, les capteurs et les horaires de la voie { $lane }
+what-if-works = Horaires de la voie { $lane } : { $hours }
+what-if-share = Scanner { $percent } % des conteneurs annoncés qui ne sont pas encore prêts
+what-if-costs = { $count ->
+    [one] Fait manquer { $count } échéance de plus
+   *[other] Fait manquer { $count } échéances de plus
+}
+what-if-risks = { $count ->
+    [one] Met { $count } échéance de plus en danger
+   *[other] Met { $count } échéances de plus en danger
+}
+what-if-same = Sans effet sur les échéances
+what-if-unchanged = Sans changement
+what-if-changed = Avec le changement
+what-if-missed = Échéances manquées
+what-if-mean-wait = Attente moyenne
+what-if-longest-queue = File la plus longue
+what-if-left-over = En attente dans 24 heures
+what-if-containers = Conteneurs à scanner
+what-if-reason = Simulé dans la prévision
+what-if-announced = Rien n’a été modifié. La simulation couvre 24 heures, avec la file et les conteneurs annoncés : { $announced }, dont { $selected } à scanner actuellement.
+what-if-assumptions = Les fourchettes supposent des voies 10 % plus rapides ou plus lentes, ou 25 % tant que leur cadence n’est pas mesurée. Aucune autre voie ne tombe en panne, et rien n’est scanné deux fois. Un conteneur sans échéance est en retard après { $standard }.

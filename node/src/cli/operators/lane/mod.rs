@@ -5,7 +5,7 @@
 //! | `mod` | subcommand definitions; opening, closing and removing lanes |
 //! | `list` | `ls` |
 //! | `outlook` | `outlook` |
-//! | `rehearsal` | `outlook` for port files |
+//! | `rehearsal` | `outlook` for port files and changes to try |
 //! | `calendar` | weekly hours, planned periods and the service standard |
 //! | `port_time` | times in the port's time zone |
 //! | `define` | `show`, `define`, `set-device` and `remove-device` |
@@ -46,10 +46,11 @@ pub enum LaneCommand {
     },
     /// Show each terminal's next 24 hours: when the queue clears, which deadlines will be missed, and what helps most.
     ///
-    /// With port files, plays their week without a cluster, and compares them side by side; see docs/rehearsing.md.
+    /// Options try a change, and change nothing. Port files play a week without a cluster; see docs/rehearsing.md.
     #[command(after_help = "\
 Examples:
   portcullis lane outlook
+  portcullis lane outlook --close 2=14:00..16:00
   portcullis lane outlook port.toml --add-lane 1
   portcullis lane outlook port.toml other.toml --to week.html")]
     Outlook(outlook::OutlookArgs),

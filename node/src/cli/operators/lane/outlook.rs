@@ -7,7 +7,7 @@ use portcullis_proto::v1::Estimate;
 use portcullis_proto::v1::remedy::Kind;
 
 use super::port_time::{PortZone, format_minutes};
-use super::rehearsal::{self, RehearsalArgs};
+use super::rehearsal::RehearsalArgs;
 use crate::cli::json::to_json;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure, sanitize_text};
@@ -46,13 +46,17 @@ impl OutlookArgs {
     }
 
     pub(crate) fn play_files(&self, output: &mut Output) -> Result<Exit, Failure> {
-        rehearsal::run(output, &self.rehearsal, self.terminal.as_deref())
+        self.rehearsal.play_files(output, self.terminal.as_deref())
     }
 }
 
 pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: OutlookArgs) -> Result<Exit, Failure> {
+    let terminal = args.terminal.unwrap_or_default();
+    if args.rehearsal.tries_or_saves() {
+        return args.rehearsal.run_live(cluster, output, terminal).await;
+    }
     let request = v1::GetOutlookRequest {
-        terminal: args.terminal.unwrap_or_default(),
+        terminal,
         containers_max: args.queue,
         ..Default::default()
     };
@@ -80,7 +84,7 @@ pub(super) async fn get_outlook(
 fn render(response: &v1::GetOutlookResponse, zone: &PortZone, layout: Layout) -> String {
     let now_ms = response.now_ms;
     if response.terminals.is_empty() {
-        return "No terminal has a scheduled lane or a queue.".to_owned();
+        return "No outlook yet: it needs an active policy, and a terminal with a lane or a queue.".to_owned();
     }
     let pages = Vec::from_iter(response.terminals.iter().map(|outlook| Page { outlook, now_ms, zone }));
     let mut parts = vec![format!("The next 24 hours from {}", zone.long(now_ms))];
@@ -195,11 +199,7 @@ impl Page<'_> {
 
     fn command(&self, remedy: &v1::Remedy) -> Option<String> {
         let period = remedy.period.as_ref().filter(|_| remedy.kind() != Kind::Repair)?;
-        let mut command = format!("portcullis lane open {}", remedy.lane);
-        if period.from_ms > self.now_ms {
-            command += &format!(" --from {}", self.zone.argument(period.from_ms));
-        }
-        Some(format!("{command} --until {}", self.zone.argument(period.until_ms)))
+        Some(self.zone.period_command(remedy.lane, period, self.now_ms))
     }
 
     fn notes(&self) -> Vec<String> {
@@ -389,7 +389,10 @@ T1
             remedies: vec![v1::Remedy {
                 kind: Kind::PostponeClosure.into(),
                 lane: 3,
-                period: Some(maintenance.clone()),
+                period: Some(v1::LanePeriod {
+                    open: true,
+                    ..maintenance.clone()
+                }),
                 saved: estimate(40, 40, 40),
             }],
             lanes: vec![v1::OutlookLane {

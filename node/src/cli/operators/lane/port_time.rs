@@ -3,6 +3,7 @@
 use jiff::civil::{DateTime, Time};
 use jiff::tz::{AmbiguousOffset, TimeZone};
 use jiff::{Timestamp, ToSpan as _, ZonedDateTime};
+use portcullis_config::PortClosure;
 use portcullis_proto::v1;
 
 use crate::client::Cluster;
@@ -63,6 +64,23 @@ impl PortZone {
             "%FT%T%.f%:z"
         };
         self.local(ms).strftime(format).to_string()
+    }
+
+    /// Returns the command that plans a closure or an opening.
+    pub(super) fn period_command(&self, lane: u32, period: &v1::LanePeriod, now_ms: u64) -> String {
+        let mut command = format!("portcullis lane {} {lane}", if period.open { "open" } else { "close" });
+        if period.from_ms > now_ms {
+            command += &format!(" --from {}", self.argument(period.from_ms));
+        }
+        format!("{command} --until {}", self.argument(period.until_ms))
+    }
+
+    /// Returns the start and the end of a closure's first occurrence that has not ended, like [`Self::period`].
+    pub(super) fn next_closure(&self, closure: &PortClosure, now_ms: u64) -> Option<(u64, u64)> {
+        let today = self.local(now_ms).date();
+        let periods = closure.periods(today.saturating_sub(7.days())..today.saturating_add(8.days()), &self.0);
+        let next = periods.into_iter().find(|period| period.until.0 > now_ms)?;
+        Some((next.from.0.max(now_ms), next.until.0))
     }
 
     /// Returns the start and the end of a period, in milliseconds since 1970. It starts no earlier than `now_ms`.

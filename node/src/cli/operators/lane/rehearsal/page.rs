@@ -7,14 +7,15 @@ use portcullis_proto::v1::report_cell::Content;
 
 use super::table::{Row, Unit, rows};
 use super::{Comparison, HOUR_MS, Played};
+use crate::cli::operators::lane::port_time::format_minutes;
 
-pub(super) fn render(comparison: &Comparison<'_>) -> String {
+pub(super) fn render(comparison: &Comparison) -> String {
     let (mut sections, mut queues) = (Vec::new(), Vec::new());
-    let step_ms = comparison.args.step_ms();
+    let step_ms = comparison.step_ms;
     for (terminal, scenarios) in comparison.terminals() {
         let (id, title) = (format!("figures:{terminal}"), terminal.to_string());
         sections.push(section(id, title, &scenarios, rows(&scenarios)));
-        let title = format!("{terminal}: the longest queue in each {} h", step_ms / HOUR_MS);
+        let title = format!("{terminal}: the longest queue in each {}", format_minutes(step_ms));
         let queue_rows = queue_rows(&scenarios, step_ms);
         let mut queue = section(format!("queue:{terminal}"), title, &scenarios, queue_rows);
         queue.chart = Some(v1::ReportChart {
@@ -26,7 +27,7 @@ pub(super) fn render(comparison: &Comparison<'_>) -> String {
     sections.push(v1::ReportSection {
         id: "assumptions".to_owned(),
         title: "Assumptions".to_owned(),
-        notes: comparison.assumptions(),
+        notes: comparison.assumptions.clone(),
         ..Default::default()
     });
     sections.extend(queues);
@@ -41,14 +42,14 @@ pub(super) fn render(comparison: &Comparison<'_>) -> String {
 }
 
 /// Returns a row for each step. Scenarios that start at different times are aligned by their hours.
-fn queue_rows(scenarios: &[&Played<'_>], step_ms: u64) -> Vec<Row> {
+fn queue_rows(scenarios: &[&Played], step_ms: u64) -> Vec<Row> {
     let Some(first) = scenarios.first() else {
         return Vec::new();
     };
     let start_together = scenarios.iter().all(|played| played.period == first.period);
     let steps = (0..first.rehearsal.queue.len()).map(|step| Row {
         title: match start_together {
-            true => first.scenario.zone.long(first.period.start.0 + step as u64 * step_ms),
+            true => first.zone.long(first.period.start.0 + step as u64 * step_ms),
             false => format!("Hour {}", step as u64 * step_ms / HOUR_MS),
         },
         unit: Unit::Count,
@@ -57,10 +58,10 @@ fn queue_rows(scenarios: &[&Played<'_>], step_ms: u64) -> Vec<Row> {
     steps.collect()
 }
 
-fn section(id: String, title: String, scenarios: &[&Played<'_>], rows: Vec<Row>) -> v1::ReportSection {
+fn section(id: String, title: String, scenarios: &[&Played], rows: Vec<Row>) -> v1::ReportSection {
     let columns = scenarios.iter().enumerate().map(|(index, played)| v1::ReportColumn {
         id: index.to_string(),
-        title: played.scenario.name.clone(),
+        title: played.name.clone(),
         ..Default::default()
     });
     let rows = rows.into_iter().map(|Row { title, unit, cells }| v1::ReportRow {

@@ -39,7 +39,7 @@ pub(super) struct Row {
 }
 
 /// Returns the rows of one terminal's table.
-pub(super) fn rows(scenarios: &[&Played<'_>]) -> Vec<Row> {
+pub(super) fn rows(scenarios: &[&Played]) -> Vec<Row> {
     let results = Vec::from_iter(scenarios.iter().map(|played| &played.rehearsal));
     let mut rows = Vec::from_iter(FIGURES.map(|(_, title, unit, figure)| Row {
         title: title.to_owned(),
@@ -61,11 +61,11 @@ pub(super) fn rows(scenarios: &[&Played<'_>]) -> Vec<Row> {
     rows
 }
 
-pub(super) fn render(comparison: &Comparison<'_>, layout: Layout) -> String {
+pub(super) fn render(comparison: &Comparison, layout: Layout) -> String {
     let mut parts = Vec::new();
     for (terminal, scenarios) in comparison.terminals() {
-        let names = Vec::from_iter(scenarios.iter().map(|played| sanitize_text(&played.scenario.name)));
-        let mut columns = vec![Column::key(terminal.as_str())];
+        let names = Vec::from_iter(scenarios.iter().map(|played| sanitize_text(&played.name)));
+        let mut columns = vec![Column::key(terminal)];
         columns.extend(names.iter().map(|name| Column::key(name).wrapping()));
         let rows = rows(&scenarios).into_iter().map(|Row { title, unit, cells }| {
             let cells = cells
@@ -75,7 +75,11 @@ pub(super) fn render(comparison: &Comparison<'_>, layout: Layout) -> String {
         });
         parts.push(layout.table(&columns, rows.collect()));
     }
-    let assumptions = Vec::from_iter(comparison.assumptions().iter().map(|line| sanitize_text(line)));
+    if !comparison.commands.is_empty() {
+        // Commands are not wrapped, so that they can be copied.
+        parts.push(layout.section("To apply it", |_| comparison.commands.join("\n")));
+    }
+    let assumptions = Vec::from_iter(comparison.assumptions.iter().map(|line| sanitize_text(line)));
     parts.push(layout.section("Assumptions", |layout| layout.bullets(&assumptions)));
     Vec::from_iter(parts.iter().map(|part| part.trim_matches('\n'))).join("\n\n")
 }
@@ -95,23 +99,24 @@ impl Unit {
     }
 }
 
-pub(super) fn to_json(comparison: &Comparison<'_>) -> Value {
+pub(super) fn to_json(comparison: &Comparison) -> Value {
     json!({
         "results": Vec::from_iter(comparison.played.iter().map(played_json)),
-        "runs": comparison.args.runs,
-        "seed": comparison.args.seed,
-        "queue_step_ms": comparison.args.step_ms(),
-        "assumptions": comparison.assumptions(),
+        "runs": comparison.runs,
+        "seed": comparison.seed,
+        "queue_step_ms": comparison.step_ms,
+        "assumptions": comparison.assumptions,
+        "commands": comparison.commands,
     })
 }
 
-fn played_json(played: &Played<'_>) -> Value {
+fn played_json(played: &Played) -> Value {
     let lanes = played.rehearsal.lane_use_percent.iter();
     let lanes = lanes.map(|(lane, percent)| json!({ "lane": lane.0, "use_percent": estimate_json(percent) }));
     let mut result = json!({
-        "file": played.scenario.file.to_string_lossy(),
-        "changed": played.scenario.is_changed,
-        "terminal": played.terminal.id.as_str(),
+        "file": played.file.as_ref().map(|file| file.to_string_lossy()),
+        "changed": played.is_changed,
+        "terminal": played.terminal,
         "from_ms": played.period.start.0,
         "until_ms": played.period.end.0,
         "lanes": Vec::from_iter(lanes),
