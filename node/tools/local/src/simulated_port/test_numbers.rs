@@ -149,9 +149,12 @@ fn voyage(case: &pb::Inspection) -> &str {
 /// watch list stands.
 fn is_stopped_by_chance(case: &pb::Inspection, revocation: &str) -> bool {
     let is_outdated = |last: &pb::Adjudication| last.reason.starts_with(REVOCATION_REASON) && last.reason != revocation;
+    // A lane's reading can be inconclusive, whereas an installed scanner's missing record is only late.
+    let is_chance =
+        |kind: &str| CHANCE_CONDITIONS.contains(&kind) || (kind == "missing_evidence" && case.scans.is_empty());
     matches!(case.stage(), pb::Stage::UnderReview | pb::Stage::Held)
         && case.adjudications.last().is_none_or(is_outdated)
-        && (case.release_gate.iter()).all(|open| CHANCE_CONDITIONS.contains(&open.kind.as_str()))
+        && case.release_gate.iter().all(|open| is_chance(&open.kind))
 }
 
 /// Returns whether the container was scanned without being sent to that lane, as it is with a user's own files.
@@ -210,7 +213,7 @@ mod tests {
             };
             is_stopped_by_chance(&case, &revocation("2"))
         };
-        assert!(is_overruled("image_review", None));
+        assert!(is_overruled("image_review", None) && is_overruled("missing_evidence", None));
         assert!(is_overruled("decision", Some(revocation("1"))));
         assert!(!is_overruled("decision", Some(revocation("2"))));
         assert!(!is_overruled("decision", Some("a tip-off".to_owned())));
