@@ -8,10 +8,10 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use crate::base::codec::{Canonical, CodecError, Reader, canonical};
-use crate::base::id::{CommandNo, Digest, InspectionNo, NodeId, Timestamp};
+use crate::base::id::{Digest, InspectionNo, NodeId, Timestamp};
 use crate::cluster::placement::rendezvous_score;
 use crate::ledger::Ledger;
-use crate::log::event::{Actor, Event};
+use crate::log::event::{Event, Leaf};
 
 pub use crate::cluster::replicas::{DEFAULT_REPLICAS, MAX_REPLICAS, check_zone};
 
@@ -161,10 +161,7 @@ pub enum ReadingEvent {
 /// Fails if the bytes are not a valid leaf.
 pub fn decode_reading_event(leaf: &[u8]) -> Result<Option<ReadingEvent>, CodecError> {
     let reader = &mut Reader::new(leaf);
-    u8::skip(reader)?;
-    CommandNo::skip(reader)?;
-    let at = Timestamp::take(reader)?;
-    Actor::skip(reader)?;
+    let at = Leaf::skip_to_event(reader)?;
     if !reader
         .rest()
         .first()
@@ -202,11 +199,11 @@ pub fn readings_of(leaf: &[u8]) -> Result<Option<(InspectionNo, Vec<Digest>)>, C
 mod tests {
     use super::*;
     use crate::base::id::{
-        BootId, ClusterId, DeviceId, EntryNo, Incarnation, PassNo, Principal, RequestId, SampleNo, SourceId,
+        BootId, ClusterId, CommandNo, DeviceId, EntryNo, Incarnation, PassNo, Principal, RequestId, SampleNo, SourceId,
     };
     use crate::base::version::Version;
     use crate::log::command::{ClusterCommand, Command, CommandBody, ExternalBody, ExternalCommand};
-    use crate::log::event::Leaf;
+    use crate::log::event::Actor;
     use crate::screening::policy::Policy;
     use crate::screening::retention::{DeletionRule, Fate};
     use crate::sensing::evidence::{DetectionCapability, Evidence, Modality, ReadingRange, Step, Weights};
@@ -370,7 +367,10 @@ mod tests {
                 event,
                 salt: None,
             };
-            decode_reading_event(&entry.bytes())
+            let decoded = decode_reading_event(&entry.bytes());
+            let salt = Some([7; 16]);
+            assert_eq!(decode_reading_event(&Leaf { salt, ..entry }.bytes()), decoded);
+            decoded
         };
         let inspection = InspectionNo(4);
         let recorded = Event::EvidenceRecorded {

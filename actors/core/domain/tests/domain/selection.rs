@@ -418,6 +418,10 @@ fn the_hash_of_an_entry_cannot_confirm_a_guess_at_its_content() {
         assert_ne!(real.bytes(), guess.bytes());
         assert!(salts.insert(real.salt), "one entry's salt reveals another's");
         assert_strict_decoding::<Leaf>(real.event.kind(), &real.bytes());
+        assert_eq!(
+            portcullis_domain::event::Event::is_configuration(&real.bytes()),
+            Ok(false)
+        );
     }
     let mut older = Port::without_budget(Version::V7);
     older.announce(CONTAINER, "DE");

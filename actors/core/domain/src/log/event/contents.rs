@@ -2,10 +2,9 @@
 
 use std::sync::Arc;
 
-use super::Event;
-use crate::auth::actor::Actor;
+use super::{Event, Leaf};
 use crate::base::codec::{Canonical as _, CodecError, Reader};
-use crate::base::id::{CommandNo, Digest, InspectionNo, Timestamp};
+use crate::base::id::{Digest, InspectionNo};
 use crate::screening::policy::Policy;
 use crate::sensing::evidence::Evidence;
 
@@ -73,10 +72,7 @@ impl Event {
     /// Fails if the bytes do not start with a valid leaf header.
     pub fn is_configuration(leaf: &[u8]) -> Result<bool, CodecError> {
         let reader = &mut Reader::new(leaf);
-        u8::skip(reader)?;
-        CommandNo::skip(reader)?;
-        Timestamp::skip(reader)?;
-        Actor::skip(reader)?;
+        Leaf::skip_to_event(reader)?;
         Ok(CONFIGURATION_TAGS.contains(&u8::take(reader)?))
     }
 }

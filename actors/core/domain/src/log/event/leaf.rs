@@ -44,16 +44,7 @@ impl Canonical for Leaf {
     }
 
     fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
-        let salt = match u8::take(from)? {
-            UNSALTED => None,
-            SALTED => Some(Canonical::take(from)?),
-            tag => {
-                return Err(CodecError::UnknownTag {
-                    what: "leaf version",
-                    tag,
-                });
-            }
-        };
+        let salt = take_salt(from)?;
         let leaf = Self {
             number: Canonical::take(from)?,
             at: Canonical::take(from)?,
@@ -74,7 +65,27 @@ impl Canonical for Leaf {
     }
 }
 
+fn take_salt(from: &mut Reader<'_>) -> Result<Option<[u8; 16]>, CodecError> {
+    match u8::take(from)? {
+        UNSALTED => Ok(None),
+        SALTED => Canonical::take(from).map(Some),
+        tag => Err(CodecError::UnknownTag {
+            what: "leaf version",
+            tag,
+        }),
+    }
+}
+
 impl Leaf {
+    /// Advances to the event of an encoded leaf, and returns the leaf's time.
+    pub(crate) fn skip_to_event(from: &mut Reader<'_>) -> Result<Timestamp, CodecError> {
+        take_salt(from)?;
+        CommandNo::skip(from)?;
+        let at = Timestamp::take(from)?;
+        Actor::skip(from)?;
+        Ok(at)
+    }
+
     /// Returns the canonical encoding, which is hashed and stored.
     pub fn bytes(&self) -> Vec<u8> {
         to_bytes(self)
