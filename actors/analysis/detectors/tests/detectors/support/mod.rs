@@ -5,6 +5,7 @@ mod allocator;
 pub mod cases;
 pub mod documents;
 pub mod mutator;
+#[allow(dead_code, reason = "the unit tests share it")]
 pub mod noise;
 pub mod readings;
 // Corrupts valid readings.
