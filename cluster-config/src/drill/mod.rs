@@ -1,4 +1,4 @@
-//! Drill definitions. A drill file lists the faults to inject into a cluster, their target nodes, and the invariants
+//! Drill definitions. A drill file lists the faults to inject into a cluster, their targets, and the invariants
 //! that must hold.
 
 mod read;
@@ -69,27 +69,31 @@ pub enum DetectorFault {
 pub struct PlannedFault {
     /// The fault to inject.
     pub does: FaultAction,
-    /// The target node or nodes.
+    /// The target node, nodes or lane.
     pub on: FaultTarget,
+    /// The name or kind of the lane's device. Set only for [`FaultAction::FailingDevice`].
+    pub device: Option<String>,
     /// The delay from the start of the drill.
     pub after: Duration,
-    /// An event on a simulated lane that the fault waits for, in addition to `after`.
+    /// An event that the fault waits for, in addition to `after`.
     pub during: Option<FaultTrigger>,
-    /// The duration of the fault. Zero for faults that terminate the process.
+    /// The duration of the fault. Zero for faults that terminate the process, and on the port's clock for a device.
     pub lasts: Duration,
 }
 
-/// An event on a simulated lane that can trigger a fault.
+/// An event that can trigger a fault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum FaultTrigger {
-    /// A container is half scanned.
+    /// A simulated container is half scanned.
     Scan,
-    /// An officer sends a ruling.
+    /// The simulated officer sends a ruling.
     Ruling,
+    /// Containers queue for the fault's lane.
+    Peak,
 }
 
-/// A fault injected into a node.
+/// A fault injected into a node, or through the nodes into a device.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum FaultAction {
     /// The process exits immediately, and its supervisor restarts it.
@@ -118,6 +122,8 @@ pub enum FaultAction {
     ClockOff(i32),
     /// The node deletes its personal data store and exits, and its supervisor restarts it.
     LoseStore,
+    /// A device of a lane stops working.
+    FailingDevice,
 }
 
 impl FaultAction {
@@ -130,7 +136,7 @@ impl FaultAction {
     pub fn makes_unavailable(self) -> bool {
         !matches!(
             self,
-            Self::SlowLink(_) | Self::SlowDisk(_) | Self::FullDisk | Self::ClockOff(_)
+            Self::SlowLink(_) | Self::SlowDisk(_) | Self::FullDisk | Self::ClockOff(_) | Self::FailingDevice
         )
     }
 }
@@ -153,12 +159,26 @@ pub enum FaultTarget {
     EachNode,
     /// The node with this id.
     Node(u64),
+    /// The port's lane with this number, or the node that runs it.
+    Lane(u32),
+    /// A working lane at the terminal with the longest queue, or the node that runs it.
+    BusiestLane,
+}
+
+impl FaultTarget {
+    /// Returns whether the target is one of the port's own lanes.
+    pub fn is_lane(self) -> bool {
+        matches!(self, Self::Lane(_) | Self::BusiestLane)
+    }
 }
 
 impl TryFrom<String> for FaultTarget {
     type Error = String;
 
     fn try_from(text: String) -> Result<Self, String> {
+        if let Some(lane) = text.strip_prefix("lane-").and_then(|number| number.parse().ok()) {
+            return Ok(Self::Lane(lane));
+        }
         let number = text.strip_prefix("node-").and_then(|number| number.parse::<u64>().ok());
         match (text.as_str(), number) {
             ("leader", _) => Ok(Self::Leader),
@@ -167,9 +187,11 @@ impl TryFrom<String> for FaultTarget {
             ("gateway-host", _) => Ok(Self::GatewayHost),
             ("every-node", _) => Ok(Self::EveryNode),
             ("each-node", _) => Ok(Self::EachNode),
+            ("busiest-lane", _) => Ok(Self::BusiestLane),
             (_, Some(number @ 1..)) => Ok(Self::Node(number)),
             _ => Err(format!(
-                "{text:?} is not leader, follower, lane-host, gateway-host, every-node, each-node, or a node such as node-2"
+                "{text:?} is not leader, follower, lane-host, gateway-host, every-node, each-node, busiest-lane, \
+                 a node such as node-2, or a lane such as lane-3"
             )),
         }
     }
@@ -231,6 +253,12 @@ pub struct DrillInvariants {
     /// The maximum time that any of the port's lanes may lack a node or a device, in seconds.
     #[serde(default = "lane_stands_at_most_s")]
     pub lane_stands_at_most_s: u32,
+    /// Whether other lanes must take the work of a lane whose device fails.
+    #[serde(default)]
+    pub work_moves: bool,
+    /// Whether the outlook must report that such a lane cannot take work.
+    #[serde(default)]
+    pub outlook_notices: bool,
 }
 
 /// The default for the longest time that a lane may be out of service, in seconds.
@@ -273,6 +301,7 @@ pub const SHIPPED_DRILLS: &[&str] = shipped![
     "lane-host-lost",
     "leader-lost-in-a-scan",
     "leader-lost-in-a-ruling",
+    "x-ray-lost-at-the-peak",
     "gateway-faults",
     "gateway-machine-lost",
     "detector-silent",

@@ -18,6 +18,8 @@ const FAULTS_MAX: usize = 20;
 const CONTAINERS_MAX: u32 = 100;
 /// The upper bound on a drill's start delays and time limits, in seconds.
 const SECONDS_MAX: u32 = 600;
+/// The longest failure of a device, in seconds. Work moves only as fast as trucks do.
+const DEVICE_FAULT_MAX_S: i64 = 1800;
 
 /// A drill file as serde reads it, before validation.
 #[derive(Debug, Deserialize)]
@@ -59,6 +61,7 @@ struct FaultShape {
     /// The kind of fault to inject.
     does: FaultKeyword,
     on: FaultTarget,
+    device: Option<String>,
     #[serde(default)]
     after_s: u32,
     during: Option<FaultTrigger>,
@@ -84,6 +87,7 @@ enum FaultKeyword {
     SlowDisk,
     FullDisk,
     ClockOff,
+    FailingDevice,
 }
 
 /// An error in a drill file.
@@ -170,12 +174,18 @@ pub fn drill_from_toml(bytes: &(impl AsRef<[u8]> + ?Sized)) -> Result<DrillFile,
 /// Checks constraints between sections, and numeric ranges. Errors are `(key, reason)`.
 fn check(shape: &Shape) -> Result<(), (&'static str, String)> {
     let triggers: Vec<_> = shape.faults.iter().filter_map(|fault| fault.during).collect();
-    let needs_lanes = !triggers.is_empty() || shape.faults.iter().any(|fault| fault.on == FaultTarget::LaneHost);
+    let waits_for_simulation = triggers.iter().any(|trigger| *trigger != FaultTrigger::Peak);
+    let needs_lanes = waits_for_simulation || shape.faults.iter().any(|fault| fault.on == FaultTarget::LaneHost);
     if needs_lanes && shape.lanes.is_none() {
         return Err((
             "lanes",
             "required, because `lane-host` and `during` need simulated lanes".to_owned(),
         ));
+    }
+    let watches_device = shape.holds.work_moves || shape.holds.outlook_notices;
+    if watches_device && shape.faults.iter().all(|fault| fault.device.is_none()) {
+        let reason = "`work_moves` and `outlook_notices` need a fault that does failing-device";
+        return Err(("holds", reason.to_owned()));
     }
     if triggers.len() > 1 {
         return Err(("faults", "only one fault may have `during`".to_owned()));
@@ -277,6 +287,7 @@ fn parse_fault(fault: &FaultShape) -> Result<PlannedFault, (&'static str, String
     let max_duration_s = match fault.does {
         FaultKeyword::End | FaultKeyword::Stop | FaultKeyword::FailingDisk | FaultKeyword::LoseStore => 0,
         FaultKeyword::Stall => 20,
+        FaultKeyword::FailingDevice => DEVICE_FAULT_MAX_S,
         _ => 120,
     };
     let duration_s = match (fault.lasts_s, max_duration_s) {
@@ -304,6 +315,7 @@ fn parse_fault(fault: &FaultShape) -> Result<PlannedFault, (&'static str, String
         let reason = "deleting all stores at once would lose the personal data; choose each-node or one node";
         return Err(("on", reason.to_owned()));
     }
+    check_lane_keys(fault).map_err(|(field, reason)| (field, reason.to_owned()))?;
     let action = match fault.does {
         FaultKeyword::SlowLink => FaultAction::SlowLink(delay_ms(10_000)?),
         FaultKeyword::SlowDisk => FaultAction::SlowDisk(delay_ms(10_000)?),
@@ -327,14 +339,30 @@ fn parse_fault(fault: &FaultShape) -> Result<PlannedFault, (&'static str, String
         FaultKeyword::Mute => FaultAction::Mute,
         FaultKeyword::Deaf => FaultAction::Deaf,
         FaultKeyword::FullDisk => FaultAction::FullDisk,
+        FaultKeyword::FailingDevice => FaultAction::FailingDevice,
     };
     Ok(PlannedFault {
         does: action,
         on: fault.on,
+        device: fault.device.clone(),
         during: fault.during,
         after: Duration::from_secs(fault.after_s.into()),
         lasts: Duration::from_secs(duration_s.into()),
     })
+}
+
+/// Checks the keys that need a lane of the port. Errors are `(field, reason)`.
+fn check_lane_keys(fault: &FaultShape) -> Result<(), (&'static str, &'static str)> {
+    let fails_device = fault.does == FaultKeyword::FailingDevice;
+    match (fails_device, &fault.device) {
+        (true, None) => Err(("device", "required: give its name, or its kind such as radiography")),
+        (false, Some(_)) => Err(("device", "allowed only if the fault does failing-device")),
+        _ if !fault.on.is_lane() && (fails_device || fault.during == Some(FaultTrigger::Peak)) => Err((
+            "on",
+            "failing-device and peak need a lane such as lane-3, or busiest-lane",
+        )),
+        _ => Ok(()),
+    }
 }
 
 #[cfg(test)]
@@ -398,6 +426,21 @@ mod tests {
                 "does = \"clock-off\"\non = \"each-node\"\nlasts_s = 1\nby_ms = 5000",
                 "faults[0].on",
             ),
+            (
+                "does = 'failing-device'\non = 'lane-3'\nlasts_s = 9",
+                "device: required",
+            ),
+            ("does = 'end'\non = 'lane-3'\ndevice = 'ocr'", "device: allowed only"),
+            ("does = 'end'\non = 'leader'\nduring = 'peak'", "faults[0].on"),
+            (
+                "does = 'failing-device'\non = 'leader'\ndevice = 'ocr'\nlasts_s = 9",
+                "faults[0].on",
+            ),
+            (
+                "does = 'failing-device'\non = 'lane-3'\ndevice = 'ocr'\nlasts_s = 1801",
+                "1801 is not in the range 1 to 1800",
+            ),
+            ("does = 'end'\non = 'lane-three'", "a lane such as lane-3"),
             ("does = \"explode\"\non = \"leader\"\nafter_s = 1", "explode"),
             ("does = \"end\"\non = \"nobody\"\nafter_s = 1", "nobody"),
         ] {
@@ -406,6 +449,10 @@ mod tests {
         }
         let valid = drill("does = \"end\"\non = \"leader\"\nafter_s = 1");
         assert!(drill_from_toml(&valid).is_ok());
+        let on_lane = drill_from_toml(&drill("does = 'end'\non = 'lane-3'\nduring = 'peak'")).unwrap();
+        assert_eq!(on_lane.faults[0].on, FaultTarget::Lane(3));
+        let without_device = drill_from_toml(&format!("{valid}work_moves = true")).unwrap_err();
+        assert!(without_device.to_string().starts_with("holds: "), "{without_device}");
         let combined = drill_from_toml(&format!("gateway = true\n{valid}")).unwrap_err();
         assert!(combined.to_string().starts_with("gateway: "), "{combined}");
         assert!(

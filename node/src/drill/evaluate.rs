@@ -6,6 +6,7 @@ use portcullis_config::{DrillFile, FaultAction};
 use portcullis_domain::drill::DrillVerdict;
 use portcullis_proto::v1;
 
+use super::device_fault::DeviceRecord;
 use super::faults::{FaultRecord, describe_action};
 use super::log::LogReader;
 use super::probe_writes::ProbeResults;
@@ -27,14 +28,20 @@ pub(super) fn fault_report(record: &FaultRecord, probes: &ProbeResults, logs: &[
         .filter(|(node, _)| Some(*node) == record.node);
     let detections = detections.map(|(_, port_ms)| (*port_ms as f64 / speed) as u64);
     let fault_window = injected_ms..=record.recovered_at.map_or(u64::MAX, to_millis);
+    let device = record.device.as_ref();
     FaultReport {
         node: record.node,
-        what: describe_action(record.kind),
+        lane: device.map(|device| device.lane),
+        what: device.map_or_else(
+            || describe_action(record.kind),
+            |device| format!("loses {}", device.name),
+        ),
         after_ms: injected_ms,
         noticed_ms: detections
             .filter(|time| fault_window.contains(time))
             .min()
-            .map(|time| time - injected_ms),
+            .map(|time| time - injected_ms)
+            .or(device.and_then(|device| device.noticed_after).map(to_millis)),
         new_leader_ms: record.new_leader_at.map(since_injection),
         first_answer_ms: record.node.and(probes.time_to_first_ack(injected_ms)),
         back_ms: record.recovered_at.map(since_injection),
@@ -144,9 +151,19 @@ pub(super) struct Observations {
 }
 
 impl Observations {
+    pub(super) fn add_device(&mut self, device: DeviceRecord) {
+        self.invariants.push(device.releases);
+        for expectation in device.expectations {
+            match expectation {
+                Ok(check) => self.expectations.push(check),
+                Err(reason) => self.unverified_reason = self.unverified_reason.take().or(Some(reason)),
+            }
+        }
+    }
+
     /// Returns the verdict and its reason.
     pub(super) fn verdict(&self) -> (DrillVerdict, String) {
-        let first_failure = |checks: &[Check]| checks.iter().find(|check| !check.held).map(Check::failure_message);
+        let first_failure = |checks: &[Check]| checks.iter().find(|check| !check.passed).map(Check::failure_message);
         let ineffective_fault = self
             .faults
             .iter()

@@ -59,7 +59,7 @@ impl GatewayHost {
                 let reporting = reporting_scanners(members, lost, taken_over_at.elapsed()).await;
                 if self.scanners.iter().all(|name| reporting.contains(name)) {
                     break format!(
-                        "node-{successor} held the lease after {}, and its report was recorded after {}",
+                        "node-{successor} had the lease after {}, and its report was recorded after {}",
                         seconds(taken_over_at - started),
                         seconds(started.elapsed())
                     );

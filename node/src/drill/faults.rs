@@ -1,29 +1,24 @@
-//! Injects a drill's faults. Each node applies a fault to itself under a lease, and reverts it if the drill stops
-//! renewing the lease.
+//! Injects a drill's faults on schedule, and records their effects. Each node applies a fault to itself.
 
 use std::cell::{Cell, RefCell, RefMut};
 use std::time::Duration;
 
 use futures::future::{join, join_all};
-use portcullis_config::{DrillFile, FaultAction, FaultTarget, PlannedFault};
+use portcullis_config::{DrillFile, FaultAction, FaultTarget, FaultTrigger, PlannedFault};
 use portcullis_proto::v1::{self, fault::Kind};
 use portcullis_server::platform::faults::PROCESS_FAULT_DELAY;
 use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
-use tonic::Code;
 
+use super::device_fault::DeviceRecord;
 use super::failover::GatewayHost;
+use super::lane_targets::PortLanes;
+use super::lease::FaultLease;
 use super::members::{Member, Members};
 use super::report::Check;
-use super::to_millis;
 use crate::output::print_stderr;
 use crate::simulated_port::{DrillCoordinator, lane_host};
 
-/// A node reverts a fault this long after the last renewal.
-const LEASE_TTL: Duration = Duration::from_secs(5);
-const LEASE_RENEW_INTERVAL: Duration = Duration::from_millis(1500);
-/// How long to retry on a node that has not yet applied the start of the drill.
-const DRILL_PROPAGATION_TIMEOUT: Duration = Duration::from_secs(5);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// A node counts as alive if its last heartbeat is more recent than this.
 const MAX_HEARTBEAT_AGE_MS: u64 = 1_500;
@@ -32,14 +27,15 @@ const LEADER_TIMEOUT: Duration = Duration::from_secs(10);
 /// The record of one attempted fault. Times are relative to the start of the drill.
 #[derive(Debug, Clone)]
 pub(super) struct FaultRecord {
-    /// The target node, or `None` if the fault was skipped.
+    /// The target node, or `None` if the fault was skipped or concerns a device.
     pub(super) node: Option<u64>,
+    pub(super) device: Option<DeviceRecord>,
     pub(super) kind: FaultAction,
     /// When the fault took effect.
     pub(super) injected_at: Duration,
     /// When a new leader was observed, if the target was the leader.
     pub(super) new_leader_at: Option<Duration>,
-    /// When the node was observed back in service without the fault.
+    /// When the node or device was observed back in service without the fault.
     pub(super) recovered_at: Option<Duration>,
     /// Whether the node kept running after its disk failed.
     pub(super) ignored_disk_failure: bool,
@@ -51,9 +47,11 @@ pub(super) struct FaultInjector<'a> {
     pub(super) members: &'a Members,
     pub(super) coordinator: &'a DrillCoordinator,
     pub(super) drill_entry: u64,
-    started_at: Instant,
-    /// How long to wait for nodes to recover before the next one is taken down.
-    recovery_timeout: Duration,
+    pub(super) started_at: Instant,
+    /// How long to wait for a node or device to recover.
+    pub(super) recovery_timeout: Duration,
+    /// Whether a device may fail although no other lane can take its lane's work.
+    pub(super) may_interrupt: bool,
     /// Held from taking a node down until it recovers, so that such faults never overlap.
     outage_lock: Mutex<()>,
     /// Set if a node did not confirm a fault. The fault may be active, so no more are injected.
@@ -71,6 +69,7 @@ impl<'a> FaultInjector<'a> {
         drill_entry: u64,
         started_at: Instant,
         recovery_timeout: Duration,
+        may_interrupt: bool,
     ) -> Self {
         Self {
             members,
@@ -78,6 +77,7 @@ impl<'a> FaultInjector<'a> {
             drill_entry,
             started_at,
             recovery_timeout,
+            may_interrupt,
             outage_lock: Mutex::new(()),
             has_unconfirmed_fault: Cell::new(false),
             records: RefCell::default(),
@@ -91,13 +91,13 @@ impl<'a> FaultInjector<'a> {
     /// `trigger_timeout` limits how long a fault waits for an event on the simulated lanes.
     pub(super) async fn inject_all(&self, drill: &DrillFile, trigger_timeout: Duration) -> Instant {
         let injections = drill.faults.iter().map(async |fault| {
-            let ended_at = self.inject_planned(fault, trigger_timeout).await;
-            // `during` is an event on the simulated lanes that triggers the fault. The simulation pauses at that event.
+            let ended_at = self.inject_planned(fault, drill, trigger_timeout).await;
+            // The simulated lanes pause at the event that triggers a fault.
             if fault.during.is_some() {
                 self.coordinator.resume();
             }
             ended_at.unwrap_or_else(|reason| {
-                self.add_record(None, fault, reason);
+                self.add_record(None, fault, &reason);
                 Instant::now()
             })
         });
@@ -121,13 +121,43 @@ impl<'a> FaultInjector<'a> {
             .any(|record| record.node == Some(node) && record.kind.makes_unavailable() && record.recovered_at.is_none())
     }
 
-    async fn inject_planned(&self, fault: &PlannedFault, trigger_timeout: Duration) -> Result<Instant, &'static str> {
+    /// Returns whether the drill made a device of `lane` fail, and has not yet seen it recover.
+    pub(super) fn has_failed_device_of(&self, lane: u32) -> bool {
+        let records = self.records.borrow();
+        let mut unrecovered = records.iter().filter(|record| record.recovered_at.is_none());
+        unrecovered.any(|record| record.device.as_ref().is_some_and(|device| device.lane == lane))
+    }
+
+    /// Returns what is known about the failed devices.
+    pub(super) fn devices(&self) -> impl Iterator<Item = DeviceRecord> {
+        self.records().into_iter().filter_map(|record| record.device)
+    }
+
+    async fn inject_planned(
+        &self,
+        fault: &PlannedFault,
+        drill: &DrillFile,
+        trigger_timeout: Duration,
+    ) -> Result<Instant, String> {
         sleep_until(self.started_at + fault.after).await;
-        if let Some(trigger) = fault.during
+        let mut fault = fault.clone();
+        if fault.during == Some(FaultTrigger::Peak) {
+            fault.on = FaultTarget::Lane(self.wait_for_peak(&fault).await?);
+        } else if let Some(trigger) = fault.during
             && timeout(trigger_timeout, self.coordinator.pause_at(trigger)).await != Ok(true)
         {
-            return Err("its trigger never occurred");
+            return Err("its trigger never occurred".to_owned());
         }
+        if fault.does == FaultAction::FailingDevice && !self.has_unconfirmed_fault.get() {
+            return Box::pin(self.fail_device(&fault, &drill.holds)).await;
+        }
+        if fault.on == FaultTarget::BusiestLane {
+            fault.on = FaultTarget::Lane(PortLanes::read(self.members).await?.lane(&fault)?.number);
+        }
+        Ok(self.inject_on_nodes(&fault, trigger_timeout).await?)
+    }
+
+    async fn inject_on_nodes(&self, fault: &PlannedFault, trigger_timeout: Duration) -> Result<Instant, &'static str> {
         let lane = match fault.on {
             FaultTarget::LaneHost => timeout(trigger_timeout, self.coordinator.wait_for_first_lane())
                 .await
@@ -163,6 +193,9 @@ impl<'a> FaultInjector<'a> {
                 FaultTarget::Leader => status.leader == Some(id),
                 FaultTarget::Follower => ids().find(|id| Some(*id) != status.leader) == Some(id),
                 FaultTarget::LaneHost => lane.and_then(|lane| lane_host(lane.0, &status)) == Some(id),
+                FaultTarget::Lane(lane) => lane_host(lane, &status) == Some(id),
+                // The caller has replaced it with a lane.
+                FaultTarget::BusiestLane => false,
                 FaultTarget::Node(node) => node == id,
                 FaultTarget::EveryNode | FaultTarget::EachNode => true,
             };
@@ -184,10 +217,11 @@ impl<'a> FaultInjector<'a> {
     }
 
     /// Records a fault that has had no effect yet, and returns the record's index.
-    fn add_record(&self, node: Option<u64>, fault: &PlannedFault, reason: &str) -> usize {
+    pub(super) fn add_record(&self, node: Option<u64>, fault: &PlannedFault, reason: &str) -> usize {
         let mut records = self.records.borrow_mut();
         records.push(FaultRecord {
             node,
+            device: None,
             kind: fault.does,
             injected_at: self.started_at.elapsed(),
             new_leader_at: None,
@@ -198,8 +232,17 @@ impl<'a> FaultInjector<'a> {
         records.len() - 1
     }
 
+    pub(super) fn record(&self, index: usize) -> RefMut<'_, FaultRecord> {
+        RefMut::map(self.records.borrow_mut(), |records| &mut records[index])
+    }
+
+    pub(super) fn record_unconfirmed(&self, index: usize, reason: String) {
+        self.record(index).observed_effect = Err(reason);
+        self.has_unconfirmed_fault.set(true);
+    }
+
     /// Waits for a leader and returns the cluster status, or `None` on timeout.
-    async fn wait_for_leader(&self) -> Option<v1::GetStatusResponse> {
+    pub(super) async fn wait_for_leader(&self) -> Option<v1::GetStatusResponse> {
         let poll = async {
             loop {
                 match self.members.find_status(|status| status.leader.is_some()).await {
@@ -256,7 +299,7 @@ impl<'a> FaultInjector<'a> {
     async fn inject_on_node(&self, fault: &PlannedFault, member: &Member, status: &v1::GetStatusResponse) {
         let node = member.id;
         let index = self.add_record(Some(node), fault, "the drill was stopped meanwhile");
-        let record = || RefMut::map(self.records.borrow_mut(), |record| &mut record[index]);
+        let record = || self.record(index);
         print_stderr(format!(
             "{:5.1} s  node-{node} {}",
             record().injected_at.as_secs_f64(),
@@ -273,11 +316,7 @@ impl<'a> FaultInjector<'a> {
         });
         let leases: Vec<FaultLease<'_>> = match join_all(acquisitions).await.into_iter().collect() {
             Ok(leases) => leases,
-            Err(reason) => {
-                record().observed_effect = Err(reason);
-                self.has_unconfirmed_fault.set(true);
-                return;
-            }
+            Err(reason) => return self.record_unconfirmed(index, reason),
         };
         if matches!(
             fault.does,
@@ -300,9 +339,7 @@ impl<'a> FaultInjector<'a> {
                 record().ignored_disk_failure = fault.does == FaultAction::FailingDisk && affected_operations > 0;
                 match affected_operations {
                     0 if fault.does.ends_process() => Err("the process was not restarted".to_owned()),
-                    0 => Err("it had no effect".to_owned()),
-                    1 => Ok("it took effect once".to_owned()),
-                    times => Ok(format!("it took effect {times} times")),
+                    times => describe_effect(times),
                 }
             };
             record().observed_effect = observed_effect;
@@ -333,78 +370,12 @@ impl<'a> FaultInjector<'a> {
     }
 }
 
-/// A fault that stays active on a node for as long as it is renewed.
-struct FaultLease<'a> {
-    member: &'a Member,
-    request: v1::SetFaultRequest,
-    until: Instant,
-    /// `false` for a stall, because a stalled node cannot handle renewals.
-    renewable: bool,
-}
-
-impl<'a> FaultLease<'a> {
-    async fn acquire(member: &'a Member, drill: u64, kind: Kind, fault: &PlannedFault) -> Result<Self, String> {
-        let ttl = match fault.does {
-            FaultAction::Stall => fault.lasts,
-            action if action.ends_process() => LEASE_TTL,
-            _ => fault.lasts.min(LEASE_TTL),
-        };
-        let mut request = v1::SetFaultRequest {
-            drill,
-            fault: Some(v1::Fault { kind: Some(kind) }),
-            lasts_ms: to_millis(ttl) as u32,
-            number: 0,
-        };
-        let first_attempt = Instant::now();
-        request.number = loop {
-            match member.call(&request).await {
-                Ok(response) => break response.number,
-                Err(status)
-                    if status.code() == Code::FailedPrecondition
-                        && first_attempt.elapsed() < DRILL_PROPAGATION_TIMEOUT =>
-                {
-                    sleep(POLL_INTERVAL).await
-                }
-                Err(status) => return Err(format!("node-{}: {}", member.id, status.message())),
-            }
-        };
-        Ok(Self {
-            member,
-            request,
-            until: Instant::now() + fault.lasts,
-            renewable: fault.does != FaultAction::Stall,
-        })
-    }
-
-    /// Renews the lease until the fault is due to end. Returns the number of operations that the fault affected. That
-    /// count is fetched at every renewal, because the node loses it if its process exits.
-    async fn renew_until_end(mut self) -> u64 {
-        let mut affected_operations = 0;
-        loop {
-            sleep_until(match self.renewable {
-                true => self.until.min(Instant::now() + LEASE_RENEW_INTERVAL),
-                false => self.until + PROCESS_FAULT_DELAY,
-            })
-            .await;
-            let remaining_ms = to_millis(self.until.saturating_duration_since(Instant::now()).min(LEASE_TTL));
-            if remaining_ms > 0 {
-                self.request.lasts_ms = remaining_ms as u32;
-                let _ = self.member.call(&self.request).await;
-            }
-            let faults = self
-                .member
-                .drill_state()
-                .await
-                .map(|state| state.faults)
-                .unwrap_or_default();
-            let leased = faults
-                .iter()
-                .find(|fault| (fault.number, fault.drill) == (self.request.number, self.request.drill));
-            affected_operations = leased.map_or(affected_operations, |fault| fault.touched);
-            if remaining_ms == 0 {
-                return affected_operations;
-            }
-        }
+/// Describes the evidence that a fault affected this many operations.
+pub(super) fn describe_effect(affected_operations: u64) -> Result<String, String> {
+    match affected_operations {
+        0 => Err("it had no effect".to_owned()),
+        1 => Ok("it took effect once".to_owned()),
+        times => Ok(format!("it took effect {times} times")),
     }
 }
 
@@ -423,6 +394,7 @@ fn node_faults(kind: FaultAction, node: u64) -> (Option<Kind>, Option<Kind>) {
                 Some(Kind::CertificateOver(from_target)),
             );
         }
+        FaultAction::FailingDevice => return (None, None),
         FaultAction::Mute => Kind::CutOff(from_all),
         FaultAction::End => Kind::End(true),
         FaultAction::Stop => Kind::Stop(true),
@@ -437,7 +409,7 @@ fn node_faults(kind: FaultAction, node: u64) -> (Option<Kind>, Option<Kind>) {
     (Some(target_fault), None)
 }
 
-/// Describes a fault, as a phrase that follows the node's name.
+/// Describes a fault, as a phrase that follows the name of its node or lane.
 pub(crate) fn describe_action(kind: FaultAction) -> String {
     match kind {
         FaultAction::End => "crashes".to_owned(),
@@ -445,6 +417,7 @@ pub(crate) fn describe_action(kind: FaultAction) -> String {
         FaultAction::FailingDisk => "has a failing disk".to_owned(),
         FaultAction::LoseStore => "loses its personal data store".to_owned(),
         FaultAction::CertificateOver => "has an expired certificate".to_owned(),
+        FaultAction::FailingDevice => "loses a device".to_owned(),
         FaultAction::Stall => "freezes".to_owned(),
         FaultAction::CutOff => "is cut off from the others".to_owned(),
         FaultAction::Mute => "reaches no other node".to_owned(),

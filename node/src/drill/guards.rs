@@ -59,12 +59,13 @@ async fn watch_log(injector: &FaultInjector<'_>, writers: &ProbeWriters) -> Stri
                 // On an error, the remaining entries are read from the next node.
                 let _ = log.read(member, head.size).await;
             }
-            let checks = check_invariants(
+            let mut checks = check_invariants(
                 std::slice::from_ref(&log),
                 &writers.results(),
                 Some(&injector.coordinator.barrier_orders()),
             );
-            if let Some(check) = checks.iter().find(|check| !check.held) {
+            checks.extend(injector.devices().map(|device| device.releases));
+            if let Some(check) = checks.iter().find(|check| !check.passed) {
                 return check.failure_message();
             }
             if let Some(container) = &log.left_unreleased {

@@ -7,7 +7,7 @@ use super::report::Report;
 impl Report {
     /// Renders the report with one test case per check.
     pub(super) fn to_junit_xml(&self) -> String {
-        let failures = self.checks.iter().filter(|check| !check.held).count();
+        let failures = self.checks.iter().filter(|check| !check.passed).count();
         let skipped = usize::from(!matches!(self.verdict.as_str(), "passed" | "failed"));
         let mut xml = format!(
             "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuite name=\"{}\" tests=\"{}\" failures=\"{failures}\" skipped=\"{skipped}\" time=\"{:.1}\">\n",
@@ -24,7 +24,7 @@ impl Report {
             );
         };
         for check in &self.checks {
-            let body = match check.held {
+            let body = match check.passed {
                 true => String::new(),
                 false => format!("<failure message=\"{}\"/>", escape(&check.found)),
             };

@@ -39,7 +39,15 @@ impl LaneStallMonitor {
                 .find(|member| !injector.has_taken_down(member.id))
                 && let Ok(list) = member.call(&request).await
             {
-                list.lanes.iter().for_each(|lane| self.observe(lane, Instant::now()));
+                for lane in &list.lanes {
+                    let number = lane.definition.as_ref().map_or(0, |definition| definition.lane);
+                    // A device that the drill has failed has a check of its own.
+                    if injector.has_failed_device_of(number) {
+                        self.last_healthy.remove(&number);
+                    } else {
+                        self.observe(lane, Instant::now());
+                    }
+                }
             }
             if let Some((time, lane)) = self.longest_stall.filter(|(time, _)| *time > limit) {
                 return format!(

@@ -348,7 +348,7 @@ mod tests {
             ..ProbeResults::default()
         };
         let checks = check_invariants(logs, &probes, Some(barrier_orders)).into_iter();
-        checks.filter(|check| !check.held).map(|check| check.what).collect()
+        checks.filter(|check| !check.passed).map(|check| check.what).collect()
     }
 
     #[test]

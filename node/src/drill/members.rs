@@ -99,16 +99,21 @@ impl Members {
         None
     }
 
-    /// Returns the replication status of personal data from the first node that responds.
-    pub(crate) async fn personal_data_replication(&self) -> Result<v1::GetPersonalDataCopiesResponse, Status> {
+    /// Returns the response of the first node that serves the request.
+    pub(crate) async fn read<R: Call>(&self, request: &R) -> Result<R::Answer, Status> {
         let mut last_error = Status::unavailable("the cluster has no nodes");
         for member in &self.0 {
-            match member.call(&v1::GetPersonalDataCopiesRequest {}).await {
-                Ok(copies) => return Ok(copies),
+            match member.call(request).await {
+                Ok(response) => return Ok(response),
                 Err(status) => last_error = status,
             }
         }
         Err(last_error)
+    }
+
+    /// Returns the replication status of personal data.
+    pub(crate) async fn personal_data_replication(&self) -> Result<v1::GetPersonalDataCopiesResponse, Status> {
+        self.read(&v1::GetPersonalDataCopiesRequest {}).await
     }
 
     /// Returns a message about the first member that is not known to have every personal record.

@@ -8,6 +8,9 @@
 //! | `stop` | stops a drill that another process is running |
 //! | `members` | a separate connection to each node |
 //! | `faults` | injects the faults of the plan |
+//! | `lease` | keeps a fault active on one node |
+//! | `lane_targets` | finds the lane and the device that a fault names |
+//! | `device_fault`, `device_outage` | makes a device fail, and checks what becomes of its lane's work |
 //! | `probe_writes` | continuous probe writes and reads |
 //! | `lanes` | simulated containers |
 //! | `gateway` | the faults of a simulated scanner's gateway |
@@ -22,6 +25,8 @@
 //! | `site_loss` | the loss of a whole site, on a dedicated cluster |
 
 mod catalog;
+mod device_fault;
+mod device_outage;
 mod evaluate;
 mod failover;
 mod faults;
@@ -29,7 +34,9 @@ mod gateway;
 mod guards;
 mod junit;
 mod lane_stalls;
+mod lane_targets;
 mod lanes;
+mod lease;
 mod log;
 mod members;
 mod page;
@@ -45,9 +52,10 @@ mod stop;
 use std::time::Duration;
 
 pub(crate) use catalog::{built_in, find};
+pub(crate) use device_fault::real_duration;
 pub(crate) use faults::describe_action;
 pub(crate) use members::Members;
-pub(crate) use plan::{blockers, cannot_start_error, interrupts_port};
+pub(crate) use plan::{Assessment, cannot_start_error};
 pub(crate) use report::{Report, Summary};
 pub(crate) use run::DrillRun;
 pub(crate) use stop::{StopOutcome, stop};

@@ -72,10 +72,11 @@ impl Report {
         let max_count = counts.iter().copied().fold(1, u32::max);
         let bar_spacing = WIDTH / counts.len().max(1) as f64;
         let x = |ms: u64| ms as f64 / 1000.0 * bar_spacing;
-        let legend = format!("The highest bar is {max_count} writes. Red: from a fault until its node recovered.");
+        let legend =
+            format!("The highest bar is {max_count} writes. Red: from a fault until its node or device recovered.");
         html! {
             svg viewBox={ "0 0 " (WIDTH) " " (HEIGHT + 20.0) } role="img" aria-label=(legend) {
-                @for fault in self.faults.iter().filter(|fault| fault.node.is_some()) {
+                @for fault in self.faults.iter().filter(|fault| fault.node.is_some() || fault.lane.is_some()) {
                     rect.fault x=(x(fault.after_ms)) width=(fault.back_ms.map_or(WIDTH, x)) height=(HEIGHT) {}
                 }
                 @for (second, count) in counts.iter().enumerate() {

@@ -5,6 +5,7 @@ use portcullis_proto::v1;
 use portcullis_wire::context::Context;
 
 use super::failover::GatewayHost;
+use super::lane_targets::{PortLanes, no_replacement};
 use super::members::Members;
 use crate::exercise::{TERMINAL, is_used_by_exercise};
 use crate::failure::{Exit, Failure};
@@ -20,8 +21,72 @@ pub(crate) fn cannot_start_error(drill: &DrillFile, reasons: &[String]) -> Failu
         .with_hint("resolve this and run it again; `portcullis drill plan` checks without starting it")
 }
 
+/// What a drill would do to the port now.
+pub(crate) struct Assessment {
+    /// The reasons why it cannot start.
+    pub(crate) blockers: Vec<String>,
+    /// How it interrupts the port, if it does.
+    pub(crate) interruption: Option<String>,
+    /// The lane that each fault would hit, if it is aimed at one.
+    pub(crate) lanes: Vec<Option<u32>>,
+}
+
+impl Assessment {
+    /// Assesses a run by the principal in `context`.
+    pub(crate) async fn new(
+        members: &Members,
+        status: &v1::GetStatusResponse,
+        drill: &DrillFile,
+        context: &Context,
+    ) -> Self {
+        let mut assessment = Self {
+            blockers: blockers(members, status, drill, context).await,
+            interruption: interrupts_port(drill).then(|| "decisions may stop for a while".to_owned()),
+            lanes: vec![None; drill.faults.len()],
+        };
+        if drill.faults.iter().any(|fault| fault.on.is_lane()) {
+            match PortLanes::read(members).await {
+                Ok(lanes) => assessment.add_lanes(&lanes, drill),
+                Err(reason) => assessment.blockers.push(reason),
+            }
+        }
+        assessment
+    }
+
+    fn add_lanes(&mut self, lanes: &PortLanes, drill: &DrillFile) {
+        for (index, fault) in drill.faults.iter().enumerate().filter(|(_, fault)| fault.on.is_lane()) {
+            self.lanes[index] = lanes.lane(fault).ok().map(|lane| lane.number);
+            let checked = match fault.does {
+                FaultAction::FailingDevice => lanes.device(fault).and_then(|target| {
+                    let is_alone = !lanes.has_replacement(&target.lane, &lanes_failing_with(fault, drill));
+                    match is_alone.then(|| no_replacement(target.lane.number)) {
+                        Some(reason) if drill.holds.work_moves => return Err(reason),
+                        reason => self.interruption = self.interruption.take().or(reason),
+                    }
+                    Ok(())
+                }),
+                _ => lanes.lane(fault).map(drop),
+            };
+            let new_reason = checked.err().filter(|reason| !self.blockers.contains(reason));
+            self.blockers.extend(new_reason);
+        }
+    }
+}
+
+/// Returns the named lanes that may lack a device while `fault` lasts.
+fn lanes_failing_with(fault: &PlannedFault, drill: &DrillFile) -> Vec<u32> {
+    let ends_before = |a: &PlannedFault, b: &PlannedFault| a.during.is_none() && a.after + a.lasts < b.after;
+    let device_faults = drill.faults.iter().filter(|other| other.device.is_some());
+    let overlapping = device_faults.filter(|other| !ends_before(other, fault) && !ends_before(fault, other));
+    let lanes = overlapping.filter_map(|other| match other.on {
+        FaultTarget::Lane(lane) => Some(lane),
+        _ => None,
+    });
+    lanes.collect()
+}
+
 /// Returns whether the drill may halt the port for longer than a leader election.
-pub(crate) fn interrupts_port(drill: &DrillFile) -> bool {
+fn interrupts_port(drill: &DrillFile) -> bool {
     let halts_port = |fault: &PlannedFault| match fault.does {
         FaultAction::SlowLink(delay_ms) | FaultAction::SlowDisk(delay_ms) => {
             delay_ms >= DISRUPTIVE_DELAY_MS && fault.on != FaultTarget::Follower
@@ -34,7 +99,7 @@ pub(crate) fn interrupts_port(drill: &DrillFile) -> bool {
 }
 
 /// Returns the reasons why the principal in `context` cannot start the drill now.
-pub(crate) async fn blockers(
+async fn blockers(
     members: &Members,
     status: &v1::GetStatusResponse,
     drill: &DrillFile,
@@ -149,7 +214,29 @@ async fn missing_roles(members: &Members, drill: &DrillFile) -> Option<String> {
 mod tests {
     use portcullis_config::{SHIPPED_DRILLS, drill_from_toml};
 
+    use super::super::lane_targets::tests::{fault, lane};
     use super::*;
+
+    #[test]
+    fn leaving_no_lane_for_the_work_interrupts_the_port_and_is_refused_if_the_work_must_move() {
+        let lanes = PortLanes::new([1, 2].map(|number| lane(number, &[v1::Modality::Radiography])).into());
+        let assess = |drill: &DrillFile| {
+            let mut assessment = Assessment {
+                blockers: Vec::new(),
+                interruption: None,
+                lanes: vec![None; 2],
+            };
+            assessment.add_lanes(&lanes, drill);
+            (assessment.interruption, assessment.blockers)
+        };
+        let mut drill = drill_from_toml(SHIPPED_DRILLS[0]).unwrap();
+        drill.faults = vec![fault("lane-1", "radiography"), fault("lane-2", "controller")];
+        assert_eq!(assess(&drill), (Some(no_replacement(1)), vec![]));
+        drill.holds.work_moves = true;
+        assert_eq!(assess(&drill), (None, vec![no_replacement(1), no_replacement(2)]));
+        drill.faults[1].after = drill.faults[0].lasts * 2;
+        assert_eq!(assess(&drill), (None, vec![]), "they fail in turn");
+    }
 
     #[test]
     fn only_total_restart_long_delays_and_lax_guards_interrupt_the_port() {

@@ -110,7 +110,7 @@ mod tests {
                     began + Duration::from_secs(seconds),
                 );
             }
-            readiness.check().unwrap().held
+            readiness.check().unwrap().passed
         };
         assert!(passes("too few nodes answer") && !passes(""));
     }

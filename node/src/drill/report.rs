@@ -81,16 +81,18 @@ impl WriteStats {
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(super) struct FaultReport {
     pub(super) node: Option<u64>,
+    /// The lane whose device failed.
+    pub(super) lane: Option<u32>,
     /// A description of the fault, such as "has a full disk".
     pub(super) what: String,
     /// When the fault took effect, relative to the start of the drill.
     pub(super) after_ms: u64,
-    /// Time until the log recorded the node as down, or an alarm about it.
+    /// Time until the log recorded the node as down, or an alarm about it, or until the lane reported its device.
     pub(super) noticed_ms: Option<u64>,
     pub(super) new_leader_ms: Option<u64>,
     /// Time until the first acknowledgement of a write sent after the fault.
     pub(super) first_answer_ms: Option<u64>,
-    /// Time until the fault had ended and the node was back in service.
+    /// Time until the fault had ended and the node or device was back in service.
     pub(super) back_ms: Option<u64>,
     pub(super) proof: Option<String>,
     pub(super) why_not: Option<String>,
@@ -139,19 +141,21 @@ fn truncate_to_minute(timestamp: &str) -> String {
     timestamp.get(..16).unwrap_or(timestamp).replace('T', " ")
 }
 
-/// A checked condition: its description (`what`), whether it `held`, and the observed result (`found`).
+/// A checked condition: its description (`what`), whether it `passed`, and the observed result (`found`).
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) struct Check {
     pub(super) what: String,
-    pub(super) held: bool,
+    /// Reports up to release 0.7.0 have the other key.
+    #[serde(alias = "held")]
+    pub(super) passed: bool,
     pub(super) found: String,
 }
 
 impl Check {
-    pub(super) fn new(description: impl Into<String>, held: bool, found: impl Into<String>) -> Self {
+    pub(super) fn new(description: impl Into<String>, passed: bool, found: impl Into<String>) -> Self {
         Self {
             what: description.into(),
-            held,
+            passed,
             found: found.into(),
         }
     }
@@ -168,7 +172,7 @@ impl Check {
     }
 
     pub(super) fn status_label(&self) -> &'static str {
-        if self.held { "passed" } else { "FAILED" }
+        if self.passed { "passed" } else { "FAILED" }
     }
 }
 
@@ -177,11 +181,12 @@ pub(super) fn format_seconds(ms: u64) -> String {
 }
 
 impl FaultReport {
-    /// Describes the fault and its target, which is "a node" if the fault was skipped.
+    /// Describes the fault and its target, which is unnamed if the fault was skipped.
     pub(super) fn description(&self) -> String {
-        match self.node {
-            None => format!("a node {}", self.what),
-            Some(node) => format!("node-{node} {}", self.what),
+        match (self.node, self.lane) {
+            (Some(node), _) => format!("node-{node} {}", self.what),
+            (None, Some(lane)) => format!("lane-{lane} {}", self.what),
+            (None, None) => format!("the target {}", self.what),
         }
     }
 
@@ -362,6 +367,10 @@ mod tests {
             xml.contains("failures=\"1\"") && xml.contains("&quot;node-2&quot; is down"),
             "{xml}"
         );
+        let json = std::fs::read_to_string(page.with_extension("json")).unwrap();
+        assert!([&html, &xml, &json].iter().all(|text| !text.contains("held")));
+        let of_earlier_release = json.replace("\"passed\":", "\"held\":").replace("\"lane\": null,", "");
+        std::fs::write(page.with_extension("json"), of_earlier_release).unwrap();
         std::fs::write(folder.path().join("other.json"), "{}").unwrap();
         let summaries = Report::read_summaries(folder.path()).unwrap();
         assert_eq!(summaries.len(), 1);

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use portcullis_client::signal::shutdown_signal;
-use portcullis_config::{DrillFile, FaultTarget, PlannedFault};
+use portcullis_config::{DrillFile, FaultTarget, FaultTrigger, PlannedFault};
 use portcullis_domain::drill::{DURATION_MAX_MS, DrillVerdict};
 use portcullis_domain::id::RequestId;
 use portcullis_domain::manifest::TEXT_MAX;
@@ -14,6 +14,7 @@ use portcullis_wire::drill::encode_verdict;
 use tokio::time::{Instant, sleep};
 use tonic::Code;
 
+use super::device_fault::PEAK_TIMEOUT;
 use super::evaluate::{self, Observations};
 use super::faults::FaultInjector;
 use super::gateway::{self, SimulatedGateway};
@@ -44,6 +45,8 @@ pub(crate) struct DrillRun {
     pub(crate) status: v1::GetStatusResponse,
     pub(crate) drill: DrillFile,
     pub(crate) context: Context,
+    /// Whether the user has accepted an interruption of the port.
+    pub(crate) may_interrupt: bool,
     /// The command that repeats this drill.
     pub(crate) rerun_command: String,
 }
@@ -67,7 +70,14 @@ impl DrillRun {
         let writers = ProbeWriters::start(members, &drill.load, entry, &self.context, started);
         let detector_fault = drill.lanes.as_ref().and_then(|lanes| lanes.wrong);
         let coordinator = Arc::new(DrillCoordinator::new(detector_fault));
-        let injector = FaultInjector::new(members, &coordinator, entry, started, self.recovery_timeout());
+        let injector = FaultInjector::new(
+            members,
+            &coordinator,
+            entry,
+            started,
+            self.recovery_timeout(),
+            self.may_interrupt,
+        );
         let (mut observations, mut lanes) = (Observations::default(), None);
         let simulated_gateway = drill.gateway.then_some(SimulatedGateway {
             members,
@@ -82,7 +92,7 @@ impl DrillRun {
         let scenario = async {
             let baseline = check_steady_state("before").await;
             observations.expectations.push(baseline.clone());
-            if !baseline.held {
+            if !baseline.passed {
                 return Some(baseline.failure_message());
             }
             lanes = drill
@@ -222,6 +232,7 @@ impl DrillRun {
         let records = injector.records();
         observations.invariants.extend(evaluate::check_disk_failures(&records));
         observations.unverified_reason = observations.unverified_reason.take().or(read_error);
+        injector.devices().for_each(|device| observations.add_device(device));
         observations.acknowledged_writes = probes.acknowledged.len();
         observations.faults = records
             .iter()
@@ -277,7 +288,9 @@ impl DrillRun {
             };
             (fault.lasts + self.recovery_timeout()) * repetitions
         };
-        let last_start = faults().map(|fault| fault.after).max().unwrap_or_default();
+        let start =
+            |fault: &PlannedFault| fault.after + PEAK_TIMEOUT * u32::from(fault.during == Some(FaultTrigger::Peak));
+        let last_start = faults().map(start).max().unwrap_or_default();
         let gateway_duration = gateway::DURATION_MAX * u32::from(self.drill.gateway);
         last_start
             + gateway_duration

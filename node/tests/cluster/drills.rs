@@ -1,5 +1,7 @@
 //! Tests drills, which deliberately inject faults into a running cluster: their reports, preconditions and cleanup.
 
+mod devices;
+
 use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;

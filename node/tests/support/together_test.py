@@ -94,12 +94,14 @@ def passes(office: FullOffice, drill: str | Path) -> bool:
 
 
 def allowed_drills(office: FullOffice) -> list[str]:
-    """Returns the shipped drills, except those for live detectors, which this office must refuse."""
+    """Returns the shipped drills, except those for live detectors or a second lane, which this office must refuse."""
     names = [drill["name"] for drill in office.newest.run("drill", "ls")["drills"]]
-    for name in filter(lambda name: name.startswith("detector-"), names):
+    refusals = {name: "it tests live detectors" for name in names if name.startswith("detector-")}
+    refusals["x-ray-lost-at-the-peak"] = "no scheduled lane"
+    for name, reason in refusals.items():
         plan = office.newest.attempt(*office.options_for(office.officer), "drill", "plan", name)
-        assert plan.returncode == REFUSED and "it tests live detectors" in plan.stdout, plan
-    return [name for name in names if not name.startswith("detector-")]
+        assert plan.returncode == REFUSED and reason in plan.stdout, plan
+    return [name for name in names if name not in refusals]
 
 
 def check_exports(office: FullOffice) -> None:

@@ -29,6 +29,7 @@ use crate::access::Caller;
 use crate::link::HostSlot;
 use crate::link::Links;
 use crate::link::RemoteAttachment;
+use crate::platform::faults::Faults;
 
 /// Timeout for a device's first message.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(5);
@@ -77,6 +78,7 @@ pub(super) struct Devices {
     pub(super) slots: Arc<Semaphore>,
     pub(super) attached_count: Arc<AtomicU32>,
     pub(super) next_ping_nonce: AtomicU64,
+    pub(super) faults: Faults,
 }
 
 impl Devices {
@@ -145,6 +147,10 @@ impl Devices {
                 Duration::from_millis(250),
             )
         };
+        if self.faults.has_failed(&hello.device) {
+            let detail = format!("a drill has made {} fail; keep retrying", hello.device);
+            return Err(lane_unavailable(detail));
+        }
         if !*self.core.heartbeats.watch_connected().borrow() {
             return Err(lane_unavailable(format!(
                 "this node is partitioned and cannot determine where {} runs; try another node",
@@ -334,6 +340,9 @@ impl DeviceSession {
                     last_received = tokio::time::Instant::now();
                 }
                 _ = pings.tick() => {
+                    if self.devices.faults.has_failed(&self.hello.device) {
+                        break DeviceReason::LaneGaveUp;
+                    }
                     if last_tick.elapsed() > STALL_THRESHOLD {
                         last_received = tokio::time::Instant::now();
                     }

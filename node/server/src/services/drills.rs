@@ -7,7 +7,10 @@ use portcullis_config::{FaultTarget, drill_from_toml};
 use portcullis_domain::command::ExternalCommand;
 use portcullis_domain::detail;
 use portcullis_domain::drill::Drill;
-use portcullis_domain::id::{EntryNo, NodeId, Principal};
+use portcullis_domain::evidence::Modality;
+use portcullis_domain::id::{DeviceId, EntryNo, NodeId, Principal};
+use portcullis_domain::lane::DeviceKind;
+use portcullis_domain::ledger::Ledger;
 use portcullis_domain::outcome::{Refusal, RefusalReason};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::drill_service_server::DrillService;
@@ -180,6 +183,16 @@ impl DrillService for GrpcServices {
         {
             return Err(refuse(detail!("fault-not-planned")));
         }
+        // Checked at every renewal too, so that the fault ends if the device is waived meanwhile.
+        if let FaultEffect::FailedDevice(device) = &fault_kind
+            && self
+                .core
+                .consensus
+                .with_ledger(|ledger| releases_without(ledger, device))
+        {
+            let cause = format!("containers can be released without {device}, so a drill must not make it fail");
+            return Err(refuse(detail!("fault-injection-failed", cause)));
+        }
         let (faults, personal) = (self.drills.faults.clone(), self.core.personal.clone());
         let inject = async move {
             // Number 0 requests a new fault. Any other number renews an existing fault.
@@ -221,6 +234,17 @@ fn check_plan(name: &str, plan: &str) -> Result<(), InvalidField> {
     }
 }
 
+/// Returns whether `device` is a lane's sensor that need not have measured a container before its release. A pass may
+/// end before its slow sensors have measured.
+fn releases_without(ledger: &Ledger, device: &DeviceId) -> bool {
+    let spec = ledger.lanes().find_map(|(_, lane)| lane.spec.device(device));
+    let Some(DeviceKind::Sensor(sensor)) = spec.map(|spec| spec.kind) else {
+        return false;
+    };
+    let is_slow = matches!(sensor, Modality::Nqr | Modality::Trace);
+    !ledger.is_device_due(device) || (is_slow && !ledger.policy_requires_sensor(sensor))
+}
+
 fn decode_fault(fault: Option<pb::Fault>) -> Result<FaultEffect, InvalidField> {
     use pb::fault::Kind;
     let latency = |field: &str, ms: u32| match ms {
@@ -248,6 +272,9 @@ fn decode_fault(fault: Option<pb::Fault>) -> Result<FaultEffect, InvalidField> {
         Kind::Stop(_) => FaultEffect::Stop,
         Kind::FailingDisk(_) => FaultEffect::FailingDisk,
         Kind::LoseStore(_) => FaultEffect::LoseStore,
+        Kind::FailedDevice(name) => FaultEffect::FailedDevice(
+            DeviceId::new(name).map_err(|error| InvalidField::new("fault.failed_device", error.to_string()))?,
+        ),
         // Treats the peers' certificates as expired.
         Kind::CertificateOver(peers) => FaultEffect::CertificateOver(peers.from.into_iter().map(NodeId).collect()),
     })
@@ -272,6 +299,7 @@ fn encode_fault(fault: &Fault) -> pb::NodeFault {
         FaultEffect::Stop => Kind::Stop(true),
         FaultEffect::FailingDisk => Kind::FailingDisk(true),
         FaultEffect::LoseStore => Kind::LoseStore(true),
+        FaultEffect::FailedDevice(device) => Kind::FailedDevice(device.to_string()),
     };
     pb::NodeFault {
         number: fault.number,
@@ -300,6 +328,7 @@ mod tests {
             FaultEffect::Stop,
             FaultEffect::FailingDisk,
             FaultEffect::LoseStore,
+            FaultEffect::FailedDevice(DeviceId::new("x-ray").unwrap()),
             FaultEffect::CertificateOver(vec![NodeId(3)]),
         ];
         for fault_kind in fault_kinds {

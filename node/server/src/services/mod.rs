@@ -310,6 +310,7 @@ impl GrpcServices {
                 slots: Arc::new(Semaphore::new(config.limits.attached_devices)),
                 attached_count: deps.attached,
                 next_ping_nonce: AtomicU64::new(1),
+                faults: deps.faults.clone(),
             }),
             documents: Component::new(documents::DocumentIntake::new()),
             drills: Component::new(drills::Drills {

@@ -1,7 +1,7 @@
 //! Fault injection for drills.
 //!
 //! A node reaches its machine only through its [`Platform`](crate::platform::Platform), so faults are injected there.
-//! This needs no privileges or external tools, and also works in a container. Each fault is a lease: it ends when it
+//! A device's fault is injected where the device connects. This needs no privileges or external tools, and also works in a container. Each fault is a lease: it ends when it
 //! expires, the drill ends or it is cancelled, whichever comes first. No operator has to clean up.
 //!
 //! | module | purpose |
@@ -24,7 +24,7 @@ use std::time::Duration;
 
 use portcullis_config::FaultAction;
 use portcullis_consensus::Consensus;
-use portcullis_domain::id::{EntryNo, NodeId};
+use portcullis_domain::id::{DeviceId, EntryNo, NodeId};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
@@ -65,6 +65,8 @@ pub enum FaultEffect {
     CertificateOver(Vec<NodeId>),
     /// Kills the process after the caller has deleted the personal data store.
     LoseStore,
+    /// Keeps this device from attaching, or reports this installed scanner's folder as unreadable.
+    FailedDevice(DeviceId),
 }
 
 impl FaultEffect {
@@ -82,6 +84,7 @@ impl FaultEffect {
             | (Self::Stop, FaultAction::Stop)
             | (Self::FailingDisk, FaultAction::FailingDisk)
             | (Self::LoseStore, FaultAction::LoseStore)
+            | (Self::FailedDevice(_), FaultAction::FailingDevice)
             | (Self::CertificateOver(_), FaultAction::CertificateOver) => true,
             _ => false,
         }
@@ -274,6 +277,12 @@ impl Faults {
         })
     }
 
+    /// Whether a drill has made this device or installed scanner fail.
+    pub(crate) fn has_failed(&self, device: &DeviceId) -> bool {
+        self.trigger(|effect| matches!(effect, FaultEffect::FailedDevice(failed) if failed == device).then_some(()))
+            .is_some()
+    }
+
     fn is_disk_full(&self) -> bool {
         self.trigger(|effect| (*effect == FaultEffect::FullDisk).then_some(()))
             .is_some()
@@ -315,6 +324,16 @@ mod tests {
         assert_eq!((faults.end_all_except(None), wall()), (1, 100_000));
         let trigger_counts: Vec<u64> = faults.list().iter().map(|fault| fault.touched).collect();
         assert_eq!(trigger_counts, [2, 1]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn only_the_named_device_fails_and_only_until_the_lease_ends() {
+        let faults = Faults::default();
+        let [x_ray, portal] = ["x-ray", "portal"].map(|name| DeviceId::new(name).unwrap());
+        faults.inject_or_renew(0, DRILL, FaultEffect::FailedDevice(x_ray.clone()), SECOND);
+        assert!(faults.has_failed(&x_ray) && !faults.has_failed(&portal));
+        tokio::time::advance(SECOND).await;
+        assert!(!faults.has_failed(&x_ray));
     }
 
     /// Counts the log lines, and those that were written while the faults were locked.

@@ -29,7 +29,7 @@ impl ScannerGatewayService for GrpcServices {
         let request = request.into_inner();
         let id = decode_scanner_name("scanner", &request.scanner).map_err(|error| status::invalid(&error))?;
         let LedgerRead { view, .. } = self.core.read_ledger(pb::Consistency::Quorum.into(), &rpc).await?;
-        let (ledger, folder_readable) = (&view.ledger, !request.folder_unreadable);
+        let ledger = &view.ledger;
         let scanner = ledger
             .require_scanner(&id)
             .map_err(|refusal| status::refused(&refusal))?;
@@ -46,6 +46,8 @@ impl ScannerGatewayService for GrpcServices {
         if request.waiting {
             return Ok(Response::new(pb::SendHeartbeatResponse {}));
         }
+        // A drill only takes the scanner out of the plan. Delaying its records could delay an alarm.
+        let folder_readable = !request.folder_unreadable && !self.drills.faults.has_failed(&id);
         let (now, clock) = (self.core.now(ledger), self.core.port_time.rate);
         // After a restore, the gateway must resend the records that the cluster lost. Its reported backlog omits them
         // until it has noticed the restore, so ignore the backlog until then.

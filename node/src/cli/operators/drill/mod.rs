@@ -1,5 +1,5 @@
-//! `portcullis drill`: injects faults into a running cluster to rehearse node loss, network partitions, and slow or
-//! faulty nodes.
+//! `portcullis drill`: injects faults into a running cluster to rehearse node loss, network partitions, slow or
+//! faulty nodes, and failed devices.
 
 mod plan;
 mod site_loss;
@@ -17,7 +17,7 @@ pub(crate) use self::site_loss::SiteLossArgs;
 use crate::cli::common::request::{self, RequestOptions, build_context, to_proto_context};
 use crate::cli::files;
 use crate::client::Cluster;
-use crate::drill::{DrillRun, Members, Report, Summary, blockers, built_in, cannot_start_error, find, interrupts_port};
+use crate::drill::{Assessment, DrillRun, Members, Report, Summary, built_in, cannot_start_error, find};
 use crate::failure::{Exit, Failure};
 use crate::layout::Column;
 use crate::output::{Output, print_stderr};
@@ -32,7 +32,7 @@ pub enum DrillCommand {
         /// Drill name, or path of a drill file.
         drill: String,
     },
-    /// Show which faults a drill would inject on which nodes, and whether it can start.
+    /// Show which faults a drill would inject on which nodes or lanes, and whether it can start.
     Plan {
         /// Drill name, or path of a drill file.
         drill: String,
@@ -69,7 +69,7 @@ Examples:
 Exit codes:
   0   every check passed
   13  failed
-  14  inconclusive: the fault had no effect, or too few writes were acknowledged
+  14  inconclusive: the fault had no effect, or there were too few writes or containers
   15  aborted: stopped by a user or by a guard
   16  refused: the drill cannot start now")]
     Run {
@@ -177,9 +177,12 @@ async fn run_drill(
 ) -> Result<Exit, Failure> {
     let (drill, context) = (find(name)?, build_context(options, None)?);
     let (members, status) = Members::discover(cluster).await?;
-    let mut blockers = blockers(&members, &status, &drill, &context).await;
-    if interrupts_port(&drill) && !interrupt {
-        blockers.push("it interrupts port operations (add --interrupt to run it anyway)".to_owned());
+    let assessment = Assessment::new(&members, &status, &drill, &context).await;
+    let mut blockers = assessment.blockers;
+    if let Some(how) = assessment.interruption.filter(|_| !interrupt) {
+        blockers.push(format!(
+            "it interrupts port operations, because {how} (add --interrupt to run it anyway)"
+        ));
     }
     if !blockers.is_empty() {
         return Err(cannot_start_error(&drill, &blockers));
@@ -202,6 +205,7 @@ async fn run_drill(
         status,
         drill,
         context,
+        may_interrupt: interrupt,
         rerun_command,
     }
     .run()

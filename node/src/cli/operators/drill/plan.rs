@@ -5,7 +5,7 @@ use portcullis_wire::context::Context;
 use serde_json::json;
 
 use crate::client::Cluster;
-use crate::drill::{Members, blockers, describe_action, interrupts_port};
+use crate::drill::{Assessment, Members, describe_action, real_duration};
 use crate::failure::{Exit, Failure};
 use crate::layout::Column;
 use crate::output::Output;
@@ -47,8 +47,16 @@ pub(super) async fn print_plan(
         Column::main("FOR").numeric(),
     ];
     let (members, status) = Members::discover(cluster).await?;
-    let blockers = blockers(&members, &status, drill, context).await;
-    let describe_target = |target: FaultTarget| match target {
+    let Assessment {
+        blockers,
+        interruption,
+        lanes,
+    } = Assessment::new(&members, &status, drill, context).await;
+    let describe_target = |target: FaultTarget, lane: Option<u32>| match target {
+        FaultTarget::Lane(lane) => format!("lane-{lane}"),
+        FaultTarget::BusiestLane => {
+            "the busiest lane".to_owned() + &lane.map_or_else(String::new, |lane| format!(", now lane-{lane}"))
+        }
         FaultTarget::Leader => format!("the leader, now node-{}", status.leader.unwrap_or_default()),
         FaultTarget::Follower => "a follower".to_owned(),
         FaultTarget::EveryNode => "every node at once".to_owned(),
@@ -58,17 +66,23 @@ pub(super) async fn print_plan(
         FaultTarget::EachNode => "each node in turn".to_owned(),
     };
     let fault_rows = || {
-        drill.faults.iter().map(|fault| {
+        drill.faults.iter().zip(&lanes).map(|(fault, lane)| {
+            let action = match &fault.device {
+                Some(device) => format!("loses its device ({device})"),
+                None if fault.on.is_lane() => format!("its node {}", describe_action(fault.does)),
+                None => describe_action(fault.does),
+            };
             vec![
                 format!("{} s", fault.after.as_secs()),
-                describe_target(fault.on),
-                describe_action(fault.does)
+                describe_target(fault.on, *lane),
+                action
                     + match fault.during {
                         None => "",
                         Some(FaultTrigger::Scan) => " in the middle of a scan",
                         Some(FaultTrigger::Ruling) => " as an officer sends a decision",
+                        Some(FaultTrigger::Peak) => " once containers queue",
                     },
-                match fault.lasts.as_secs() {
+                match real_duration(fault, &status).as_secs() {
                     0 => String::new(),
                     secs => format!("{secs} s"),
                 },
@@ -81,16 +95,14 @@ pub(super) async fn print_plan(
                 fault_rows().map(|row| json!({ "after": row[0], "on": row[1], "what": row[2], "for": row[3] }));
             json!({
                 "drill": drill.name, "about": drill.about, "faults": faults.collect::<Vec<_>>(),
-                "interrupts": interrupts_port(drill), "not_now": blockers, "lanes": drill.lanes.as_ref().map(describe_lanes),
+                "interrupts": interruption.is_some(), "not_now": blockers, "lanes": drill.lanes.as_ref().map(describe_lanes),
             })
         },
         |layout| {
-            let readiness = match (blockers.is_empty(), interrupts_port(drill)) {
+            let readiness = match (blockers.is_empty(), &interruption) {
                 (false, _) => format!("The drill cannot start now: {}.", blockers.join("; ")),
-                (true, true) => {
-                    "The drill can start now. It interrupts port operations: decisions may stop for a while.".to_owned()
-                }
-                (true, false) => "The drill can start now.".to_owned(),
+                (true, Some(how)) => format!("The drill can start now. It interrupts port operations: {how}."),
+                (true, None) => "The drill can start now.".to_owned(),
             };
             let faults = (!drill.faults.is_empty()).then(|| layout.table(&COLUMNS, fault_rows().collect()));
             let lanes = drill.lanes.as_ref().map(|lanes| layout.paragraph(&describe_lanes(lanes)));

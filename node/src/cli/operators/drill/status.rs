@@ -109,6 +109,7 @@ fn describe_fault(kind: &v1::fault::Kind) -> String {
         Kind::Stop(_) => describe_action(FaultAction::Stop),
         Kind::FailingDisk(_) => describe_action(FaultAction::FailingDisk),
         Kind::LoseStore(_) => describe_action(FaultAction::LoseStore),
+        Kind::FailedDevice(device) => format!("treats {device} as failed"),
         // This fault simulates expired certificates.
         Kind::CertificateOver(peers) if peers.from.is_empty() => describe_action(FaultAction::CertificateOver),
         Kind::CertificateOver(peers) => format!("rejects the certificate of {}", nodes(peers)),
