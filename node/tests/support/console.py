@@ -192,6 +192,10 @@ def supervise(ana: Officer, ben: Officer, container: str, case: str) -> None:
 def morning(ben: Officer, container: str) -> None:
     """The supervisor starts on Today, and follows it to the reversal that waits and to the find."""
     ben.page.goto(ben.base + "/")
+    if ben.base.startswith("http:"):
+        # Without a login, everybody starts as a visitor of the demo.
+        expect(ben.page).to_have_url(ben.base + "/lanes")
+        ben.navigate("/today")
     ben.sees("h1", "Today")
     ben.sees("#today-approvals", "Other requests: 1")
     ben.sees("#today-finds .figure", "1")

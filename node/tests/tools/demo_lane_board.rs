@@ -1,16 +1,22 @@
-//! Tests that a visitor of the demo can kill a node and watch its lanes move.
+//! Tests that a visitor of the demo starts on the lanes, and can kill a node and watch its lanes move.
 
 use portcullis_test_support::Missing;
 use tokio::process::Command;
 
 use crate::support::{Demo, eventually};
 
+/// The visitor has logged in to an office on another port of this host, and browsers send its cookie to every port.
+const FOREIGN_SESSION: &str = "portcullis-session=c2Vzc2lvbi1vZi1hbm90aGVyLWNsdXN0ZXItMDAwMDA";
+
 /// Requests a page from node 1, as a form submission if `form` is not empty. Returns the status code and the body.
 async fn request(demo: &Demo, path: &str, form: &str) -> (String, String) {
     let origin = &demo.endpoints[0];
     let mut curl = Command::new("curl");
     curl.args(["--silent", "--max-time", "20", "--write-out", "\n%{http_code}"]);
-    if !form.is_empty() {
+    curl.args(["--cookie", FOREIGN_SESSION]);
+    if form.is_empty() {
+        curl.arg("--location");
+    } else {
         curl.args(["--data", form, "--header"]).arg(format!("Origin: {origin}"));
     }
     let output = curl.arg(format!("{origin}{path}")).output().await.unwrap();
@@ -34,11 +40,26 @@ async fn lanes_leave_a_node_that_a_visitor_kills_and_the_node_returns() {
         return Missing::Program("curl").skip("the test submits a form with it");
     }
     let dir = tempfile::tempdir().unwrap();
-    let demo = Demo::start(dir.path(), &["--lanes", "6", "--sensors", "basic"]).await;
+    let demo = Demo::start(dir.path(), &["--speed", "6"]).await;
+    wait_for_board(&demo, "the outlook has a remedy", |board| {
+        board.contains("data-lane=\"8\"")
+    })
+    .await;
+    // The alarm stays open, and must not prevent the kill.
+    eventually("the peak raises an alarm", async || {
+        let (_, alarms) = request(&demo, "/alarms", "").await;
+        alarms.contains("id=\"outlook:T1\"").then_some(()).ok_or(alarms)
+    })
+    .await;
     wait_for_board(&demo, "node 2 runs a lane", |board| {
         board.contains("T1, node 2") && board.contains("/cluster/2/kill") && board.contains("Checks not made: none")
     })
     .await;
+    let (_, first_page) = request(&demo, "/", "").await;
+    assert!(
+        first_page.contains("<title>Lanes") && first_page.contains(">Kill a node</a>"),
+        "{first_page}"
+    );
     assert_eq!(request(&demo, "/cluster/1/kill", "request=own").await.0, "404");
 
     let (code, body) = request(&demo, "/cluster/2/kill", "request=other").await;

@@ -255,6 +255,12 @@ impl Frame {
         counts.map(|entry| entry.count).sum()
     }
 
+    /// Returns the number of cases in the officers' queue.
+    pub(crate) fn awaiting_officer(&self) -> u64 {
+        self.count_in_stages(&[pb::Stage::UnderReview, pb::Stage::Held])
+            .saturating_sub(self.status.awaiting_analyst)
+    }
+
     /// Renders `content` as a full page. `live_url` serves the fragments that are refreshed while the page is open.
     pub(crate) fn page(&self, view: View, title: &str, live_url: &str, content: &Markup) -> Response {
         let search_text = if view == View::Search {
@@ -316,11 +322,7 @@ impl Frame {
         let (id, count) = match view {
             // During a freeze, the status counts every released container as under review.
             View::Queue if self.status.frozen => ("queue-count", 0),
-            View::Queue => (
-                "queue-count",
-                self.count_in_stages(&[pb::Stage::UnderReview, pb::Stage::Held])
-                    .saturating_sub(self.status.awaiting_analyst),
-            ),
+            View::Queue => ("queue-count", self.awaiting_officer()),
             View::Alarms => ("alarm-count", self.alarms.len() as u64),
             _ => return Markup::default(),
         };

@@ -7,6 +7,7 @@ mod hosts;
 mod missed_checks;
 mod outlook;
 mod outlook_chart;
+mod what_if;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,7 +20,7 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::device::Kind;
 use portcullis_proto::v1::rollout_service_client::RolloutServiceClient;
 
-pub(crate) use self::hosts::request_kill;
+pub(crate) use self::hosts::{may_kill, request_kill};
 use self::missed_checks::MissedChecks;
 pub(crate) use self::outlook::{OUTLOOK_METHOD, load_outlook};
 use crate::Backend;
@@ -46,6 +47,7 @@ pub(crate) fn routes() -> Router<Backend> {
         .route("/lanes", get(page))
         .route("/live/lanes", get(live))
         .route(calling_order::PAGE_PATH, get(calling_order::page))
+        .route(what_if::PAGE_PATH, get(what_if::page))
         .route(duties::DUTY_PATH, post(duties::change_duty))
         .route("/lanes/{lane}/calendar", get(calendar::page).post(calendar::submit))
         .route("/lanes/{lane}/{what}", post(apply_lane_action))
@@ -55,11 +57,12 @@ async fn page(api: ApiClient, frame: Frame) -> Response {
     let title = say!("lanes");
     let waivers = crate::targeting::scan_waivers(&api, &frame).await;
     match outlook_and_board(&api, &frame).await {
-        Ok((outlook, board)) => {
+        Ok((outlook, board, lanes)) => {
             let content = html! {
                 h1.vh { (title) }
+                (crate::suggestions::for_visitors(&frame))
                 (notice((frame.query_param("done") == "remedy").then(|| say!("outlook-applied"))))
-                (outlook.unwrap_or_else(outlook::placeholder)) (board) (waivers)
+                (outlook.unwrap_or_else(outlook::placeholder)) (what_if::folded_form(&frame, &lanes)) (board) (waivers)
             };
             frame.page(View::Lanes, &title, "/live/lanes", &content)
         }
@@ -70,18 +73,21 @@ async fn page(api: ApiClient, frame: Frame) -> Response {
 async fn live(api: ApiClient, frame: Frame) -> Response {
     let waivers = crate::targeting::scan_waivers(&api, &frame).await;
     match outlook_and_board(&api, &frame).await {
-        Ok((outlook, board)) => {
+        Ok((outlook, board, _)) => {
             html! { (frame.live_fragments()) (outlook.unwrap_or_default()) (board) (waivers) }.into_response()
         }
         Err(status) => load_error_page(&status),
     }
 }
 
-async fn outlook_and_board(api: &ApiClient, frame: &Frame) -> Result<(Option<Markup>, Markup), tonic::Status> {
+async fn outlook_and_board(
+    api: &ApiClient,
+    frame: &Frame,
+) -> Result<(Option<Markup>, Markup, Vec<pb::Lane>), tonic::Status> {
     let listed = api.lanes().list_lanes(pb::ListLanesRequest::default()).await?;
     let listed = listed.into_inner();
     let board = overview(api, frame, &listed).await?;
-    Ok((outlook::section(api, frame, &listed.lanes).await, board))
+    Ok((outlook::section(api, frame, &listed.lanes).await, board, listed.lanes))
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -195,7 +201,7 @@ async fn overview(api: &ApiClient, frame: &Frame, listed: &pb::ListLanesResponse
         (hosts::summary(frame, &listed.lanes))
         div #wall {
             (totals(frame, listed))
-            @if listed.lanes.is_empty() { (empty_state()) } @else {
+            @if listed.lanes.is_empty() { (empty_state(frame)) } @else {
                 div.wide tabindex="0" role="group" aria-label=(say!("lanes")) {
                     table.wall aria-label=(say!("lanes")) {
                         thead {
@@ -244,30 +250,34 @@ fn totals(frame: &Frame, listed: &pb::ListLanesResponse) -> Markup {
         lanes().map(|lane| lane.scanned).sum(),
         lanes().map(hourly_capacity).sum(),
     );
+    // All lanes of a terminal share its queue.
+    let queues =
+        BTreeMap::from_iter(lanes().filter_map(|lane| Some((&lane.definition.as_ref()?.terminal, lane.queued))));
+    let waiting: u32 = queues.values().sum();
     let metrics = [
-        (
-            say!("wait-for-a-lane"),
-            format_number(frame.count_in_stages(&[pb::Stage::Queued])),
-        ),
+        (say!("wait-for-a-lane"), format_number(waiting.into())),
         (say!("longest-wait"), format_duration(listed.longest_wait_ms)),
         (
             say!("usual-wait"),
             listed.usual_wait_ms.map_or_else(|| "–".to_owned(), format_duration),
         ),
     ];
-    let awaiting_officer = frame.count_in_stages(&[pb::Stage::UnderReview, pb::Stage::Held]);
     html! {
         div.tot {
             dl {
                 @for (name, value) in &metrics { div { dt { (name) } dd { (value) } } }
                 div { dt { (say!("scanned-last-hour")) } dd { (format_number(scanned.into())) @if capacity > 0 { " " small { (say!("of-planned", count = capacity)) } } } }
-                div { dt { (say!("wait-for-an-officer")) } dd { a href="/queue" { (format_number(awaiting_officer)) } } }
+                div { dt { (say!("wait-for-an-officer")) } dd { a href="/queue" { (format_number(frame.awaiting_officer())) } } }
             }
         }
     }
 }
 
-fn empty_state() -> Markup {
+fn empty_state(frame: &Frame) -> Markup {
+    let is_catching_up = |node: &pb::Node| node.id == frame.status.answering_node && !node.not_ready.is_empty();
+    if frame.status.nodes.iter().any(is_catching_up) {
+        return html! { p.m { (say!("board-node-not-ready")) } };
+    }
     html! {
         div.first {
             h2 { (say!("no-lane-yet")) }
@@ -314,6 +324,12 @@ fn is_health_unknown(scanner: &pb::LaneScanner, monitored: &BTreeSet<String>) ->
     }
 }
 
+/// Returns whether the lane is a spare: nobody is sent there, and its devices are optional and switched off.
+fn is_spare(lane: &pb::Lane, definition: &pb::LaneDefinition) -> bool {
+    let is_optional = !lane.duties.is_empty() && lane.duties.iter().all(|duty| duty.optional);
+    is_optional && !definition.scheduled && lane.scanners.is_empty() && lane.absent.len() == definition.devices.len()
+}
+
 fn row(frame: &Frame, lane: &pb::Lane, board: &Board) -> Markup {
     // Only the lane's node knows which devices are attached. While it is silent, the API lists none as absent, or
     // repeats its last report.
@@ -330,6 +346,7 @@ fn row(frame: &Frame, lane: &pb::Lane, board: &Board) -> Markup {
     let (missing_ids, drifting_ids) = (&lane.absent, &lane.adrift);
     let is_unable = !lane.obstacle.is_empty();
     let is_ready = missing_ids.is_empty() && faults.is_empty() && !is_unable;
+    let is_spare = is_spare(lane, &definition);
     let unknown = lane
         .scanners
         .iter()
@@ -342,13 +359,18 @@ fn row(frame: &Frame, lane: &pb::Lane, board: &Board) -> Markup {
         .map(|installed| installed.name.clone());
     let drifting_devices = (!drifting_ids.is_empty()).then(|| device_labels(&definition, drifting_ids));
     let drifting = Vec::from_iter(drifting_devices.into_iter().chain(drifting_scanners));
+    // The scheduler advises trucks to come to an installed scanner, and calls none up.
+    let is_advised = definition.scheduled && !lane.scanners.is_empty();
+    let awaits_truck = lane.next_inspection.is_some() || (is_advised && lane.queued > 0);
     let state = match (lane.node, lane.open, progress) {
         (None, ..) => say!("no-node-runs-it"),
         _ if !host_works => say!("board-unknown"),
         (_, _, Some(_)) => say!("scanning"),
         (_, false, None) => say!("closed"),
         (_, true, None) if is_unable => say!("board-unable"),
+        (_, true, None) if is_spare => say!("board-spare"),
         (_, true, None) if !is_ready => say!("lane-not-ready"),
+        (_, true, None) if awaits_truck => say!("board-awaits-truck"),
         (_, true, None) => say!("free"),
     };
     let name = |inspection: u64| board.container_numbers.get(&inspection).map_or("", String::as_str);
@@ -357,7 +379,7 @@ fn row(frame: &Frame, lane: &pb::Lane, board: &Board) -> Markup {
         tr id=(format!("lane-{}", definition.lane)) {
             td.no { (definition.lane) }
             td.nw.status {
-                @if lane.node.is_none() { b.late { (state) } } @else if !host_works || (lane.open && !is_ready) { b.soon { (state) } } @else { (state) }
+                @if lane.node.is_none() { b.late { (state) } } @else if !host_works || (lane.open && !is_ready && !is_spare) { b.soon { (state) } } @else { (state) }
                 @if lane.observe_only { " " span.sim title=(say!("lane-observes-means")) { (say!("lane-observes")) } }
                 br; span.s.m { (definition.terminal) @if let Some(node) = lane.node { ", " (say!("on-node", node = node)) } }
                 @if let Some(change) = calendar::next_change(lane, frame.now()) { br; span.s { (change) } }
@@ -393,7 +415,8 @@ fn row(frame: &Frame, lane: &pb::Lane, board: &Board) -> Markup {
                 @else if definition.devices.is_empty() && lane.scanners.is_empty() { b.soon { (say!("board-no-devices")) } }
                 @else if is_ready && drifting.is_empty() { span.m { (say!("all-fine")) } }
                 @if is_unable { div.soon { (obstacle_text(&lane.obstacle, lane.obstacle_facts.as_ref())) } }
-                @if !missing_ids.is_empty() {
+                @if is_spare { span.m { (say!("board-spare-means")) } }
+                @else if !missing_ids.is_empty() {
                     span class=(if definition.scheduled { "late" } else { "m" })
                         { (say!("missing", devices = device_labels(&definition, missing_ids))) } " "
                 }
@@ -584,10 +607,73 @@ mod tests {
             "All OK",
             "Checks not made: none",
             "node 2",
-            "Idle",
+            "Awaiting truck",
         ] {
             assert!(page.contains(text), "{text}: {page}");
         }
+    }
+
+    #[test]
+    fn a_lane_is_idle_only_if_no_truck_is_expected() {
+        let is_idle = |lane: &pb::Lane| render(&three_nodes(&[]), lane).contains("Idle");
+        let (mut called, mut installed) = (lane_on(1, 2), lane_on(2, 2));
+        installed.scanners.push(pb::LaneScanner::default());
+        installed.definition.as_mut().unwrap().scheduled = true;
+        assert!(is_idle(&called) && is_idle(&installed));
+        (called.next_inspection, installed.queued) = (Some(7), 3);
+        assert!(!is_idle(&called) && !is_idle(&installed));
+    }
+
+    #[test]
+    fn a_lane_without_its_devices_is_a_spare_only_if_they_are_optional_and_nobody_is_sent_there() {
+        for (optional, scheduled, state) in [
+            (true, false, "Spare"),
+            (false, false, "Not ready"),
+            (true, true, "Not ready"),
+        ] {
+            let mut lane = lane_on(1, 2);
+            lane.definition.as_mut().unwrap().scheduled = scheduled;
+            lane.absent.push("gate".to_owned());
+            lane.duties.push(pb::DeviceDuty {
+                optional,
+                ..Default::default()
+            });
+            let page = render(&three_nodes(&[]), &lane);
+            assert!(page.contains(state), "{page}");
+            assert_eq!(page.contains("soon"), state != "Spare", "{page}");
+        }
+    }
+
+    #[test]
+    fn the_totals_count_each_queue_once_and_the_same_cases_as_the_bar() {
+        let mut frame = three_nodes(&[]);
+        frame.status.awaiting_analyst = 4;
+        frame.status.stages = Vec::from([(pb::Stage::Queued, 900), (pb::Stage::UnderReview, 12)].map(
+            |(stage, count)| pb::StageCount {
+                stage: stage.into(),
+                count,
+            },
+        ));
+        let mut lanes = Vec::from([1, 2, 3].map(|number| pb::Lane {
+            queued: 20,
+            ..lane_on(number, 1)
+        }));
+        lanes[2].definition.as_mut().unwrap().terminal = "T2".to_owned();
+        let listed = pb::ListLanesResponse {
+            lanes,
+            ..Default::default()
+        };
+        let page = totals(&frame, &listed).into_string();
+        assert!(page.contains("<dd>40</dd>") && page.contains(">8</a>"), "{page}");
+        assert!(frame.live_fragments().into_string().contains("queue-count\">8<"));
+    }
+
+    #[test]
+    fn a_starting_node_does_not_claim_that_there_are_no_lanes() {
+        let mut frame = three_nodes(&[]);
+        assert!(empty_state(&frame).into_string().contains("No lanes yet"));
+        frame.status.nodes[0].not_ready = "no leader is known".to_owned();
+        assert!(empty_state(&frame).into_string().contains("not ready"));
     }
 
     #[test]

@@ -12,7 +12,7 @@
 //! | `formatting` | container numbers, times, probabilities and domain terms as the user sees them |
 //! | `login` | logging in and out |
 //! | `account`, `people` | the user's local account; account administration |
-//! | `first_steps` | a new administrator's start page |
+//! | `first_steps`, `suggestions` | a new administrator's start page; what to try in the demo |
 //! | `language` | localization; the messages are in `texts/` |
 //! | `training_report` | translates the worker's report for each reader |
 //! | `today`, `queue`, `case`, `cluster`, `policies`, `log`, `alarms` | one view each |
@@ -106,6 +106,7 @@ mod score_breakdown;
 mod search;
 mod selection;
 mod station;
+mod suggestions;
 mod targeting;
 mod today;
 mod training_report;

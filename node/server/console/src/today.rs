@@ -51,7 +51,7 @@ pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
             let content = html! {
                 header.page-head { h1 { (say!("today")) } span.m { (say!("today-trends")) } }
                 (rendered)
-                @if frame.is_simulated() { (suggestions()) }
+                (crate::suggestions::for_officers(&frame))
                 (crate::assets::script("/today.js"))
             };
             frame.page(View::Today, &say!("today"), "", &content)
@@ -442,22 +442,6 @@ fn trend(caption: &str, days: &[Option<u64>], format_value: fn(u64) -> String) -
                 (caption) br; span.m {
                     (say!("today-trend", last = or_dash(*last, format_value), mean = or_dash(mean, format_value)))
                 }
-            }
-        }
-    }
-}
-
-/// Renders suggested first steps for the demo.
-fn suggestions() -> Markup {
-    let link = |address: &str, text: String| html! { a href=(address) { (text) } };
-    html! {
-        section.rule #try {
-            header { h2 { (say!("today-try")) } span.m { (say!("today-simulated")) } }
-            ol.tiles {
-                li { (phrase!("today-try-case", link = link("/queue", say!("queue")))) }
-                li { (phrase!("today-try-reading", link = link("/reading", say!("view-reading")))) }
-                li { (phrase!("today-try-hold", link = link("/targeting#hold", say!("view-targeting")))) }
-                li { (phrase!("today-try-rule", link = link("/targeting/rules#rule", say!("rules-tab")))) }
             }
         }
     }

@@ -77,15 +77,15 @@ impl ClusterService for GrpcServices {
 
         let mut stages: BTreeMap<i32, u64> = BTreeMap::new();
         let is_customs = core.reader(&RpcContext::from_request(core, &request).caller).audience() == Audience::Customs;
-        let mut awaiting_analyst = 0;
+        let (mut awaiting_analyst, now) = (0, core.now(ledger));
         block_in_place(|| {
             let inspections = ledger.inspections_from(portcullis_domain::id::InspectionNo(0));
             for inspection in inspections.filter(|inspection| !inspection.is_disclosed_exercise()) {
-                let awaits_officer = is_customs && matches!(inspection.stage, Stage::UnderReview | Stage::Held);
-                if inspection.equipment.is_placeholder() && !awaits_officer {
+                let is_stopped = is_customs && matches!(inspection.stage, Stage::UnderReview | Stage::Held);
+                if inspection.equipment.is_placeholder() && !is_stopped {
                     continue;
                 }
-                awaiting_analyst += u64::from(is_customs && inspection.awaits_routine_steps());
+                awaiting_analyst += u64::from(is_stopped && !ledger.awaits_officer(inspection, now));
                 *stages
                     .entry(i32::from(encode_stage(ledger.stage_for_clients(inspection.stage))))
                     .or_default() += 1;

@@ -6,9 +6,10 @@ use std::pin::Pin;
 use futures::Stream;
 use portcullis_actors::block_in_place;
 use portcullis_domain::event::{Actor, Event};
-use portcullis_domain::id::{InspectionNo, LaneId, TerminalId, Timestamp};
-use portcullis_domain::inspection::Stage;
+use portcullis_domain::id::{InspectionNo, LaneId, TerminalId};
+use portcullis_domain::ledger::Workload;
 use portcullis_domain::placement::ActorKey;
+use portcullis_planning::outlook::waits_now;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::lane_service_server::LaneService;
 use portcullis_wire::detail::encode_detail;
@@ -110,21 +111,18 @@ impl LaneService for GrpcServices {
             let case = ledger.inspection(InspectionNo(*no));
             case.is_none_or(|case| reader.covers_terminal(&case.terminal))
         };
-        // The number of queued containers and their earliest ready time, per terminal.
-        let waiting = block_in_place(|| {
-            let mut waiting: BTreeMap<&TerminalId, (u32, Timestamp)> = BTreeMap::new();
-            let open = ledger.inspections_from(InspectionNo(0));
-            for case in open.filter(|case| case.stage == Stage::Queued && !case.is_exercise()) {
-                let (count, since) = waiting.entry(&case.terminal).or_insert((0, case.ready_at));
-                (*count, *since) = (*count + 1, case.ready_at.min(*since));
-            }
-            waiting
-        });
+        let absent = AbsentDevices::reported(ledger, &self.core.heartbeats);
+        let workloads = block_in_place(|| absent.workloads(ledger, now));
+        let waiting = BTreeMap::from_iter(
+            workloads
+                .iter()
+                .map(|workload| (&workload.terminal, waits_ms(workload))),
+        );
         let mut lanes: Vec<_> = ledger
             .lanes()
             .filter(|(_, lane)| includes_terminal(&lane.spec.terminal))
             .map(|(id, lane)| {
-                let queued = waiting.get(&lane.spec.terminal).map_or(0, |(count, _)| *count);
+                let queued = waiting.get(&lane.spec.terminal).map_or(0, |waits| waits.len() as u32);
                 let placement = ledger.placement(&ActorKey::Lane(id));
                 let mut encoded = portcullis_wire::lane::encode_lane(lane, placement, queued, ledger.drift_charts());
                 encoded.next_inspection = encoded.next_inspection.filter(is_visible);
@@ -138,7 +136,6 @@ impl LaneService for GrpcServices {
                 encoded
             })
             .collect();
-        let absent = AbsentDevices::reported(ledger, &self.core.heartbeats);
         let mut obstacles =
             block_in_place(|| ledger.lane_obstacles(now, &|lane, device| absent.contains(lane, device)));
         for lane in &mut lanes {
@@ -167,15 +164,21 @@ impl LaneService for GrpcServices {
                 lane.reason_by = principal.to_string();
             }
         }
-        let earliest_ready = waiting.iter().filter(|(terminal, _)| includes_terminal(terminal));
-        let earliest_ready = earliest_ready.map(|(_, (_, since))| *since).min();
+        let included = waiting.iter().filter(|(terminal, _)| includes_terminal(terminal));
+        let longest_wait_ms = included.flat_map(|(_, waits)| waits).copied().max().unwrap_or(0);
         let definitions: Vec<_> = lanes.iter().filter_map(|lane| lane.definition.as_ref()).collect();
         let lane_ids: Vec<_> = definitions.iter().map(|definition| LaneId(definition.lane)).collect();
         Ok(Response::new(pb::ListLanesResponse {
             lanes,
             read_point: Some(read_point),
-            longest_wait_ms: earliest_ready.map_or(0, |since| now.millis_since(since)),
+            longest_wait_ms,
             usual_wait_ms: self.lane_stats.median_wait_ms(&lane_ids, now),
         }))
     }
+}
+
+/// Returns how long each container in a terminal's queue has waited. It is the queue that the outlook starts from.
+fn waits_ms(workload: &Workload) -> Vec<u64> {
+    let queue = workload.containers.iter().filter(|one| waits_now(one, workload.now));
+    Vec::from_iter(queue.map(|one| workload.now.millis_since(one.waiting.ready_at)))
 }

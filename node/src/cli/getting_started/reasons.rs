@@ -78,6 +78,7 @@ const API_REASONS: &[(&str, &str)] = &[
         "ENTRY_NOT_HERE",
         "This part of the log is not available on the node; use another node.",
     ),
+    ("NODE_NOT_READY", "The node is starting or lags; retry shortly."),
     (
         "INDEX_NOT_READY",
         "The node is opening or rebuilding its index; retry shortly, or use another node.",

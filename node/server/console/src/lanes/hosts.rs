@@ -30,7 +30,7 @@ pub(super) fn is_working(status: &pb::GetStatusResponse, id: u64) -> bool {
 }
 
 /// Returns whether the user may kill the node. The node that serves the page is spared, so that the board stays live.
-fn may_kill(frame: &Frame, id: u64) -> bool {
+pub(crate) fn may_kill(frame: &Frame, id: u64) -> bool {
     frame.is_simulated()
         && frame.may_call("DrillService/BeginDrill")
         && frame.status.nodes.len() >= 3
@@ -65,8 +65,6 @@ pub(super) fn summary(frame: &Frame, lanes: &[pb::Lane]) -> Markup {
                         }
                     }
                 }
-                @if status.nodes.iter().any(|node| may_kill(frame, node.id)) { p.s.m { (say!("board-kill-means")) } }
-                div.gap {}
             }
         }
     }

@@ -77,8 +77,8 @@ pub(super) fn shift_end_ms(draft: &FormDraft) -> Result<Option<u64>, FormError> 
 pub(super) fn shift_links(kind: pb::ReportKind, report: &pb::Report) -> Markup {
     html! {
         @if kind == pb::ReportKind::Shift {
-            p.noprint {
-                a.btn href=(format!("/reports/shift?before={}", report.since_ms)) { (say!("report-previous-shift")) } " "
+            p.report-periods.noprint {
+                a.btn href=(format!("/reports/shift?before={}", report.since_ms)) { (say!("report-previous-shift")) }
                 a.btn href="/reports/shift" { (say!("report-latest-shift")) }
             }
         }

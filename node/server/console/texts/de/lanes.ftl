@@ -2,6 +2,11 @@ board-queue = Warteschlange
 board-waiting = { $count } wartend in { $terminal }
 board-unknown = Zustand unbekannt
 board-devices-unknown = Zustand unbekannt: { $devices }
+board-awaits-truck = Wartet auf Lkw
+board-node-not-ready = Dieser Knoten ist nicht bereit und kennt die Spuren vielleicht noch nicht. Sie erscheinen, sobald er aufgeholt hat.
+refusal-NODE_NOT_READY = Dieser Knoten ist noch nicht bereit.
+board-spare = Reserve
+board-spare-means = Kein Gerät verbunden
 board-no-devices = Keine Geräte
 board-checks-not-made = Nicht durchgeführte Prüfungen: { $checks }
 board-no-checks = keine
@@ -13,8 +18,7 @@ board-lanes = { $count ->
     [one] Spur { $lanes }
    *[other] Spuren { $lanes }
 }
-board-kill = Knoten { $node } ausfallen lassen
-board-kill-means = Nur in der Demo: Lassen Sie einen Knoten ausfallen, und seine Spuren wechseln zu den anderen. Die Demo startet ihn danach neu.
+board-kill = Knoten { $node } abschalten
 board-kill-refused = Nur wer die Demo betreibt, kann einen Knoten ausfallen lassen, und nicht den, der diese Seite liefert.
 duty-title = Verbindliche und optionale Geräte
 duty-means = Ein Container, den ein verbindliches Gerät nicht erfasst, wird erneut gescannt. Ist ein Gerät optional oder wird darauf verzichtet, werden seine fehlenden Prüfungen aufgeführt und halten nichts an.

@@ -2,6 +2,10 @@ board-queue = Queue
 board-waiting = { $count } waiting at { $terminal }
 board-unknown = Status unknown
 board-devices-unknown = Status unknown: { $devices }
+board-awaits-truck = Awaiting truck
+board-node-not-ready = This node is not ready, so it may not know the lanes yet. They appear once it has caught up.
+board-spare = Spare
+board-spare-means = No device is connected
 board-no-devices = No devices
 board-checks-not-made = Checks not made: { $checks }
 board-no-checks = none
@@ -14,7 +18,6 @@ board-lanes = { $count ->
    *[other] Lanes { $lanes }
 }
 board-kill = Kill node { $node }
-board-kill-means = Demo only: kill a node and watch its lanes move to the others. The demo then restarts it.
 board-kill-refused = Only the demo's operator can kill a node, and never the one that serves this page.
 duty-title = Due and optional devices
 duty-means = A container that a due device misses is scanned again. The missed checks of an optional or waived device are listed and stop nothing.

@@ -3,6 +3,11 @@ board-queue = Cola
 board-waiting = { $count } en espera en { $terminal }
 board-unknown = Estado desconocido
 board-devices-unknown = Estado desconocido: { $devices }
+board-awaits-truck = Espera un camión
+board-node-not-ready = Este nodo no está listo y quizá aún no conoce los carriles. Aparecerán cuando se haya puesto al día.
+refusal-NODE_NOT_READY = Este nodo aún no está listo.
+board-spare = De reserva
+board-spare-means = Ningún dispositivo conectado
 board-no-devices = Sin dispositivos
 board-checks-not-made = Comprobaciones no realizadas: { $checks }
 board-no-checks = ninguna
@@ -14,8 +19,7 @@ board-lanes = { $count ->
     [one] Carril { $lanes }
    *[other] Carriles { $lanes }
 }
-board-kill = Hacer caer el nodo { $node }
-board-kill-means = Solo en la demostración: provoque la caída de un nodo y vea cómo sus carriles pasan a los demás. Después, la demostración lo reinicia.
+board-kill = Apagar el nodo { $node }
 board-kill-refused = Solo el operador de la demostración puede provocar la caída de un nodo, y nunca la del que sirve esta página.
 duty-title = Dispositivos exigidos y opcionales
 duty-means = Un contenedor que un dispositivo exigido no mide se escanea de nuevo. Las comprobaciones que faltan de un dispositivo opcional o dispensado se enumeran y no detienen nada.

@@ -3,6 +3,11 @@ board-queue = File d’attente
 board-waiting = { $count } en attente à { $terminal }
 board-unknown = État inconnu
 board-devices-unknown = État inconnu : { $devices }
+board-awaits-truck = Camion attendu
+board-node-not-ready = Ce nœud n’est pas prêt et ne connaît peut-être pas encore les voies. Elles apparaîtront dès qu’il sera à jour.
+refusal-NODE_NOT_READY = Ce nœud n’est pas encore prêt.
+board-spare = En réserve
+board-spare-means = Aucun appareil connecté
 board-no-devices = Aucun appareil
 board-checks-not-made = Contrôles non effectués : { $checks }
 board-no-checks = aucun
@@ -14,9 +19,8 @@ board-lanes = { $count ->
     [one] Voie { $lanes }
    *[other] Voies { $lanes }
 }
-board-kill = Mettre le nœud { $node } en panne
-board-kill-means = Démo uniquement : mettez un nœud en panne et regardez ses voies passer aux autres. La démo le redémarre ensuite.
-board-kill-refused = Seul l’exploitant de la démo peut mettre un nœud en panne, et jamais celui qui sert cette page.
+board-kill = Couper le nœud { $node }
+board-kill-refused = Seul l’exploitant de la démo peut couper un nœud, et jamais celui qui sert cette page.
 duty-title = Appareils exigés et facultatifs
 duty-means = Un conteneur qu’un appareil exigé n’a pas mesuré est scanné à nouveau. Les contrôles manquants d’un appareil facultatif ou dispensé sont listés et n’arrêtent rien.
 duty-due = exigé
