@@ -21,6 +21,7 @@ pub(crate) const MIRRORS_DIR: &str = "backup-cache/looks";
 const PROGRESS_FILE: &str = "progress.json";
 /// Repeated access by the same name to the same thing is recorded once within this window.
 const DEDUP_WINDOW: Duration = Duration::from_secs(600);
+const DAY_MS: u64 = 24 * 3600 * 1000;
 /// The maximum number of entries that one query returns.
 pub const QUERY_ENTRIES_MAX: usize = 10_000;
 
@@ -102,29 +103,30 @@ impl AccessLogStore {
         }))
     }
 
-    /// Records an access.
+    /// Records accesses, with one write for each day that they cover.
     ///
     /// # Errors
-    /// Fails if the entry cannot be written. The caller must then withhold the data.
-    pub async fn record(&self, entry: AccessLogEntry) -> Result<(), String> {
-        let key = (
-            entry.name.clone(),
-            entry.what.clone(),
-            entry.inspection,
-            entry.detail.clone(),
-        );
+    /// Fails if an entry cannot be written. The caller must then withhold the data.
+    pub async fn record(&self, mut entries: Vec<AccessLogEntry>) -> Result<(), String> {
+        let mut new_keys = HashSet::new();
         {
             let mut recent = self.0.recent.lock().unwrap_or_else(PoisonError::into_inner);
-            if recent.get(&key).is_some_and(|at| at.elapsed() < DEDUP_WINDOW) {
+            entries.retain(|entry| {
+                let (name, what) = (entry.name.clone(), entry.what.clone());
+                let key = (name, what, entry.inspection, entry.detail.clone());
+                recent.get(&key).is_none_or(|at| at.elapsed() >= DEDUP_WINDOW) && new_keys.insert(key)
+            });
+            if entries.is_empty() {
                 return Ok(());
             }
-            recent.retain(|_, at| at.elapsed() < DEDUP_WINDOW);
+            let now = Instant::now();
+            recent.retain(|_, at| now.duration_since(*at) < DEDUP_WINDOW);
         }
         let inner = Arc::clone(&self.0);
-        let written = self.0.blocking.run(move || inner.write(&entry)).await;
+        let written = self.0.blocking.run(move || inner.write(&entries)).await;
         written.map_err(|error| format!("{}: {error}", self.0.folder.display()))?;
         let mut recent = self.0.recent.lock().unwrap_or_else(PoisonError::into_inner);
-        recent.insert(key, Instant::now());
+        recent.extend(new_keys.into_iter().map(|key| (key, Instant::now())));
         Ok(())
     }
 
@@ -231,11 +233,14 @@ fn append_lines(path: &Path, mut lines: String) -> std::io::Result<()> {
 }
 
 impl Inner {
-    fn write(&self, entry: &AccessLogEntry) -> std::io::Result<()> {
-        let line = serde_json::to_string(entry)?;
+    fn write(&self, entries: &[AccessLogEntry]) -> std::io::Result<()> {
         let _guard = self.write_lock.lock().unwrap_or_else(PoisonError::into_inner);
         std::fs::create_dir_all(&self.folder)?;
-        append_lines(&self.folder.join(file_name_for(entry.at_ms)), line)
+        for day in entries.chunk_by(|one, next| one.at_ms / DAY_MS == next.at_ms / DAY_MS) {
+            let lines = day.iter().map(serde_json::to_string).collect::<Result<Vec<_>, _>>()?;
+            append_lines(&self.folder.join(file_name_for(day[0].at_ms)), lines.join("\n"))?;
+        }
+        Ok(())
     }
 
     fn find_corruption(&self) -> std::io::Result<Option<String>> {
@@ -298,8 +303,6 @@ fn read_entries(folder: &Path, query: &AccessLogFilter) -> std::io::Result<Vec<A
 mod tests {
     use super::*;
 
-    const DAY_MS: u64 = 24 * 3600 * 1000;
-
     fn case_entry(at_ms: u64, name: &str, inspection: u64) -> AccessLogEntry {
         AccessLogEntry {
             at_ms,
@@ -311,7 +314,7 @@ mod tests {
     }
 
     async fn record(log: &AccessLogStore, entry: AccessLogEntry) {
-        log.record(entry).await.unwrap();
+        log.record(vec![entry]).await.unwrap();
     }
 
     #[tokio::test]
@@ -380,11 +383,26 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn a_batch_records_each_new_access_once_in_the_file_of_its_day() {
+        let folder = tempfile::tempdir().unwrap();
+        let log = AccessLogStore::new(folder.path(), Blocking::Threads);
+        let entry = |at_ms, inspection| case_entry(at_ms, "person/ana", inspection);
+        record(&log, entry(1, 7)).await;
+        let batch = vec![entry(2, 7), entry(2, 8), entry(2, 8), entry(2, 9), entry(DAY_MS, 10)];
+        log.record(batch).await.unwrap();
+        assert_eq!(
+            log.list(AccessLogFilter::default()).await.unwrap(),
+            [entry(DAY_MS, 10), entry(2, 9), entry(2, 8), entry(1, 7)]
+        );
+        assert_eq!(files(&folder.path().join("looks"), 0).unwrap().len(), 2);
+    }
+
+    #[tokio::test]
     async fn write_failure_is_reported() {
         let folder = tempfile::tempdir().unwrap();
         std::fs::write(folder.path().join("looks"), "a file").unwrap();
         let log = AccessLogStore::new(folder.path(), Blocking::Threads);
-        let result = log.record(case_entry(1, "person/ana", 7)).await;
+        let result = log.record(vec![case_entry(1, "person/ana", 7)]).await;
         assert!(result.unwrap_err().contains("looks"));
     }
 }

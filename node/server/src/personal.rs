@@ -74,6 +74,8 @@ const UNAVAILABLE_TEXT: &str = "(unavailable)";
 const RETRY_AFTER: Duration = Duration::from_millis(200);
 /// How long a query waits for the replica to catch up with the log.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
+/// A page of records ends early once fetching from peers has taken this long, so that the call does not time out.
+const PAGE_FETCH_TIME: Duration = Duration::from_millis(250);
 
 /// Returns the watch lists that match any of the names, and whether any list could not be checked.
 type ScreeningFn =
@@ -249,6 +251,33 @@ impl PersonalData {
         }
     }
 
+    /// Like [`Self::get_record`], for the first of `ids`: at least one, and more only within `max_bytes` and
+    /// [`PAGE_FETCH_TIME`].
+    pub(crate) async fn get_record_page(
+        &self,
+        ids: Vec<Digest>,
+        max_bytes: usize,
+    ) -> Result<Vec<Lookup<Record>>, Status> {
+        let wanted = ids.clone();
+        let local = self.look_up(move |store| read_page(store, &wanted, max_bytes)).await;
+        // If the replica fails, `get_record` asks the peers, and reports the failure if they lack the record.
+        let mut local = local.unwrap_or_default().into_iter();
+        let (mut page, mut bytes, deadline) = (Vec::new(), 0, Instant::now() + PAGE_FETCH_TIME);
+        for id in ids {
+            let record = match local.next() {
+                Some(record @ (Lookup::Found(_) | Lookup::Erased)) => record,
+                _ if !page.is_empty() && Instant::now() >= deadline => break,
+                _ => self.get_record(id).await?,
+            };
+            bytes += size_of_record(&record);
+            if !page.is_empty() && bytes > max_bytes {
+                break;
+            }
+            page.push(record);
+        }
+        Ok(page)
+    }
+
     /// Returns an original document by digest. Other kinds of record, such as keys, are reported as `Missing`.
     pub(crate) async fn get_document(&self, id: Digest) -> Result<Lookup, Status> {
         let (mut found, all_responded) = self.get_records(vec![id]).await?;
@@ -355,6 +384,27 @@ impl PersonalData {
                 .wait_for(|applied| *applied >= log_size)
                 .await;
         }
+    }
+}
+
+/// Reads records until their total size exceeds `max_bytes`.
+fn read_page(store: &mut Store, ids: &[Digest], max_bytes: usize) -> Result<Vec<Lookup<Record>>, Error> {
+    let (mut page, mut bytes) = (Vec::new(), 0);
+    for id in ids {
+        let record = store.get(*id)?;
+        bytes += size_of_record(&record);
+        page.push(record);
+        if bytes > max_bytes {
+            break;
+        }
+    }
+    Ok(page)
+}
+
+fn size_of_record(record: &Lookup<Record>) -> usize {
+    match record {
+        Lookup::Found(record) => record.bytes().len(),
+        Lookup::Erased | Lookup::Missing => 0,
     }
 }
 

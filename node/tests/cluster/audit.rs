@@ -1,13 +1,20 @@
 //! Exports audit packs from running clusters and verifies them offline. Tests with forged packs are in
 //! `portcullis-audit`.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use portcullis_audit::{Attachment, AttachmentKind};
 use portcullis_config::policy_to_toml;
+use portcullis_domain::codec::from_bytes;
+use portcullis_domain::event::Leaf;
+use portcullis_domain::id::Digest;
 use portcullis_domain::policy::{Policy, SelectionPolicy};
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::audit_service_client::AuditServiceClient;
 use serde_json::{Value, json};
 
-use crate::support::{CommandOutput, Demo, eventually, portcullis};
+use crate::support::{Cluster, CommandOutput, Demo, eventually, portcullis, unpack_previous_release};
 use crate::tls_cluster::{COMMAND_TIMEOUT, TestSeaport, assert_denied};
 
 const CONTAINER: &str = "MSKU1234565";
@@ -191,6 +198,164 @@ async fn evidence_pack_covers_one_case_lists_omissions_and_requires_a_role() {
         .ok_json();
     assert_eq!(file_count(&verify(&erased).await, "personal", Some("erased")), 5);
     assert!(!pack_contains(&erased, "Okonkwo"));
+}
+
+/// Writes a container list with two names in each row.
+fn write_list(path: &str, containers: usize) {
+    let rows = (0..containers).map(|row| format!("TSTU{row:07},flour,Mill {row},Bakery {row}\n"));
+    let list = format!("container,goods,shipper,consignee\n{}", rows.collect::<String>());
+    std::fs::write(path, list).unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: privacy"]
+async fn a_period_has_its_names_in_one_file_and_each_inspection_in_the_access_log() {
+    // More names than one request takes.
+    const CONTAINERS: usize = 600;
+    let port = TestSeaport::launch().await;
+    port.grant("system/tos-1", "system", &[]).await;
+    port.grant("person/ben", "auditor", &[]).await;
+    let [list, pack] = ["list.csv", "pack"].map(|name| port.path(name));
+    write_list(&list, CONTAINERS);
+    let announce = format!("announce --declaration {list} --timeout 60s");
+    run_as(&port, "system-tos-1", &announce).await.ok_json();
+
+    let export = format!("audit export --to {pack} --timeout 60s");
+    run_as(&port, "person-ben", &export).await.ok_json();
+    let report = run(&format!("audit verify {pack}")).await.ok_json();
+    assert_eq!(file_count(&report, "personal", None), 2 * CONTAINERS as u64);
+    assert_eq!(files_under(&Path::new(&pack).join("personal")).len(), 1);
+    let access_log = port.access_log("person-ben", &["--name", "person/ben"]).await;
+    let reads = access_log["looks"].as_array().unwrap().iter();
+    let reads = reads.filter(|read| read["what"] == "audit-record");
+    let inspections: BTreeSet<_> = reads.map(|read| read["inspection"].as_u64().unwrap()).collect();
+    assert!(
+        inspections.len() == CONTAINERS && !inspections.contains(&0),
+        "{inspections:?}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: upgrade"]
+async fn names_are_exported_from_the_previous_release() {
+    let Some(old_release) = unpack_previous_release("the export from an older cluster").await else {
+        return;
+    };
+    let cluster = Cluster::start_with_binary(&old_release.program, 1, Vec::new()).await;
+    let folder = tempfile::tempdir().unwrap();
+    let [list, pack] = ["list.csv", "pack"].map(|name| folder.path().join(name).display().to_string());
+    write_list(&list, 5);
+    let connection = format!("--endpoint {} --timeout 30s", cluster.endpoint(1));
+    run(&format!("announce --declaration {list} {connection}"))
+        .await
+        .ok_json();
+    run(&format!("audit export --to {pack} {connection}")).await.ok_json();
+    let report = run(&format!("audit verify {pack}")).await.ok_json();
+    assert_eq!(file_count(&report, "personal", None), 10);
+}
+
+/// Returns a request for each personal record in the log: first those that a pack holds, then the others.
+async fn commitments_in_log(cluster: &Cluster) -> [Vec<pb::OpenCommitmentRequest>; 2] {
+    let page = cluster
+        .log_client(1)
+        .get_entries(pb::GetEntriesRequest::default())
+        .await;
+    let mut requests = [Vec::new(), Vec::new()];
+    for (entry, bytes) in (0..).zip(page.unwrap().into_inner().leaves) {
+        let event = from_bytes::<Leaf>(&bytes).unwrap().event;
+        for (_, digest) in event.personal_records() {
+            let kind = AttachmentKind::Personal;
+            let is_secret = !Attachment::referenced_by(&event).contains(&Attachment { kind, digest });
+            let commitment = digest.0.to_vec().into();
+            requests[usize::from(is_secret)].push(pb::OpenCommitmentRequest { entry, commitment });
+        }
+    }
+    requests
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: privacy"]
+async fn a_page_of_records_is_bounded_and_discloses_no_key() {
+    let cluster = Cluster::start(1, Vec::new()).await;
+    let folder = tempfile::tempdir().unwrap();
+    let path = |name: &str| folder.path().join(name).display().to_string();
+    let run = async |line: String| run(&format!("{line} --endpoint {} --timeout 30s", cluster.endpoint(1))).await;
+    let policy = Policy {
+        selection: Some(SelectionPolicy::with_budget(0)),
+        ..Policy::initial()
+    };
+    std::fs::write(path("policy.toml"), policy_to_toml(&policy).unwrap()).unwrap();
+    run(format!("policy activate {}", path("policy.toml"))).await.ok_json();
+    write_list(&path("list.csv"), 1);
+    run(format!("announce --declaration {}", path("list.csv")))
+        .await
+        .ok_json();
+    eventually("the container is selected and can be referred", async || {
+        let referred = run("inspection refer TSTU0000000 --reason tip".to_owned()).await;
+        (referred.code == Some(0)).then_some(()).ok_or(referred.stderr)
+    })
+    .await;
+    let mut examine = "inspection examine TSTU0000000 --method full --found narcotics --goods cocaine".to_owned();
+    for name in ["a.jpg", "b.jpg"] {
+        let photo = [&b"\xff\xd8\xff\xe0"[..], name.as_bytes(), &vec![0; 3 << 20]].concat();
+        std::fs::write(path(name), photo).unwrap();
+        examine = format!("{examine} --photo {}", path(name));
+    }
+    run(examine).await.ok_json();
+
+    let client = AuditServiceClient::new(cluster.nodes[&1].channel.clone());
+    let open = async |commitments: &[pb::OpenCommitmentRequest]| {
+        let commitments = commitments.to_vec();
+        let response = client
+            .clone()
+            .open_commitments(pb::OpenCommitmentsRequest { commitments })
+            .await;
+        response.map(|response| response.into_inner().records)
+    };
+    let [records, keys] = commitments_in_log(&cluster).await;
+    let (mut remaining, mut page_sizes) = (&records[..], Vec::new());
+    while !remaining.is_empty() {
+        let page = open(remaining).await.unwrap();
+        assert!(!page.is_empty());
+        for (record, request) in page.iter().zip(remaining) {
+            let digest = Digest::of(&[&record.salt[..], &record.content[..]].concat());
+            assert_eq!(digest.0[..], request.commitment[..]);
+            assert_eq!(
+                client.clone().open_commitment(request.clone()).await.unwrap().get_ref(),
+                record
+            );
+        }
+        page_sizes.push(page.len());
+        remaining = &remaining[page.len()..];
+    }
+    assert_eq!(
+        page_sizes,
+        [2, 1, 1],
+        "the names share a page, and each photo has its own"
+    );
+
+    let name = records[0].clone();
+    let elsewhere = pb::OpenCommitmentRequest {
+        entry: 0,
+        ..name.clone()
+    };
+    for (commitments, message) in [
+        (vec![name.clone(), keys[0].clone()], "it is not a name"),
+        (vec![name.clone(), elsewhere], "the entry does not hold it"),
+        (vec![name; 1025], "at most 1024"),
+    ] {
+        let refusal = open(&commitments).await.unwrap_err();
+        assert!(refusal.message().contains(message), "{refusal:?}");
+    }
+    run(format!("audit export --to {}", path("pack"))).await.ok_json();
+    let files = files_under(&folder.path().join("pack/personal"));
+    assert_eq!(
+        files
+            .iter()
+            .filter(|file| file.extension() == Some("jpg".as_ref()))
+            .count(),
+        2
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -162,6 +162,10 @@ pub const METHODS: &[(&str, Callers)] = &[
         Callers::Roles(&[Auditor, SeniorOfficer]),
     ),
     ("AuditService/OpenCommitment", Callers::Roles(&[Auditor, SeniorOfficer])),
+    (
+        "AuditService/OpenCommitments",
+        Callers::Roles(&[Auditor, SeniorOfficer]),
+    ),
     ("CaseworkService/AddNote", Callers::Roles(OFFICER_ROLES)),
     ("CaseworkService/GetCasework", Callers::Roles(CUSTOMS_ROLES)),
     ("CaseworkService/GetSafetyInstruction", Callers::Roles(READERS)),
@@ -301,6 +305,8 @@ pub const METHODS: &[(&str, Callers)] = &[
     ("PlanningService/ChangeLaneCalendar", Callers::Roles(OPERATOR_ROLES)),
     // Not for terminal systems, which get each container's window with its instruction.
     ("PlanningService/GetOutlook", Callers::Roles(POLICY_READERS)),
+    ("PlanningService/GetPortFile", Callers::Roles(POLICY_READERS)),
+    ("PlanningService/GetWhatIf", Callers::Roles(POLICY_READERS)),
     ("PlanningService/SetServiceStandard", Callers::Roles(OPERATOR_ROLES)),
     (
         "PolicyService/ActivatePolicy",

@@ -45,9 +45,20 @@ impl AccessRecorder {
         inspection: u64,
         detail: String,
     ) -> Result<(), Status> {
+        self.record_accesses(caller, resource, &[inspection], &detail).await
+    }
+
+    /// Like [`Self::record_access`], for one read of each of `inspections`.
+    pub(super) async fn record_accesses(
+        &self,
+        caller: &Caller,
+        resource: &str,
+        inspections: &[u64],
+        detail: &str,
+    ) -> Result<(), Status> {
         let Some(name) = caller.authenticated_name() else {
             // A backup reads in bulk with its node's certificate.
-            return self.record_routine_access(caller, resource, inspection, detail).await;
+            return self.write(caller, resource, inspections, detail).await;
         };
         // Expected reads do not count towards the bulk-read alarm: a terminal's software reads every case, and the
         // console's queue page polls the pending approvals while it is open.
@@ -61,12 +72,12 @@ impl AccessRecorder {
                     .with_ledger(|ledger| ledger.jobs().any_running(self.core.now(ledger)))
         };
         if (name.kind == NameKind::Person && !is_polled) || (resource == "readings" && !is_job()) {
-            self.core
-                .access
-                .monitor()
-                .record_read(&name.to_string(), self.core.config.limits.bulk_reads);
+            let (name, limit) = (name.to_string(), self.core.config.limits.bulk_reads);
+            for _ in inspections {
+                self.core.access.monitor().record_read(&name, limit);
+            }
         }
-        self.record_routine_access(caller, resource, inspection, detail).await
+        self.write(caller, resource, inspections, detail).await
     }
 
     /// Records a read without counting it towards the bulk-read alarm. Used for work that the cluster assigns and data
@@ -78,17 +89,22 @@ impl AccessRecorder {
         inspection: u64,
         detail: String,
     ) -> Result<(), Status> {
+        self.write(caller, resource, &[inspection], &detail).await
+    }
+
+    async fn write(&self, caller: &Caller, resource: &str, inspections: &[u64], detail: &str) -> Result<(), Status> {
         let Some(name) = caller.proved_name() else {
             return Ok(());
         };
-        let access = AccessLogEntry {
-            at_ms: self.core.port_time.unix_ms(),
+        let at_ms = self.core.port_time.unix_ms();
+        let accesses = Vec::from_iter(inspections.iter().map(|&inspection| AccessLogEntry {
+            at_ms,
             name: name.to_string(),
             what: resource.to_owned(),
             inspection,
-            detail,
-        };
-        self.store.record(access).await.map_err(|why| {
+            detail: detail.to_owned(),
+        }));
+        self.store.record(accesses).await.map_err(|why| {
             tracing::error!(why, "cannot write the access log, so the read is refused");
             self.core
                 .heartbeats

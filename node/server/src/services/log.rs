@@ -267,7 +267,7 @@ impl Core {
     }
 }
 
-fn decode_leaf(entry: u64, bytes: &[u8]) -> Result<Leaf, Status> {
+pub(super) fn decode_leaf(entry: u64, bytes: &[u8]) -> Result<Leaf, Status> {
     codec::from_bytes(bytes).map_err(|error| status::internal(&format!("entry {entry} cannot be read: {error}")))
 }
 

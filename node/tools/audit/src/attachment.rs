@@ -9,6 +9,7 @@ use crate::layout::PackManifest;
 
 /// All values that [`extension`] can return.
 pub(crate) const EXTENSIONS: [&str; 5] = ["bin", "txt", "jpg", "png", "webp"];
+pub(crate) const SALT_BYTES: usize = 16;
 pub(crate) const SALT_EXTENSION: &str = "salt";
 pub(crate) const OMITTED_EXTENSION: &str = "omitted";
 
@@ -168,6 +169,11 @@ impl Attachment {
     pub(crate) fn path(self, extension: &str) -> String {
         format!("{}/{}.{extension}", self.kind.directory(), self.digest)
     }
+}
+
+/// Returns the digest in the name of an attachment's file.
+pub(crate) fn digest_of_file(name: &str) -> Option<Digest> {
+    name.split_once('.')?.0.parse().ok()
 }
 
 /// Returns a file extension with which a viewer displays `content` rather than executing it.

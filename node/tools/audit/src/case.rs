@@ -23,8 +23,6 @@ use crate::report::{Problem, Report};
 
 /// The maximum total size of a case's log entries, in bytes.
 const MAX_TOTAL_ENTRY_BYTES: usize = 64 << 20;
-/// The maximum number of files to list per directory when looking for files that no entry references.
-const MAX_LISTED_FILES: usize = 100_000;
 
 /// A case reconstructed from its verified log entries.
 #[derive(Debug, Clone)]
@@ -48,7 +46,7 @@ pub(crate) fn verify(
     let mut checker = EntryChecker::new(pack, Audit::for_case(inspection_no));
     let case = replay_entries(pack, (inspection_no, entries), checkpoint, &mut checker);
     for kind in AttachmentKind::ALL.into_iter().filter(|_| case.is_ok()) {
-        let mut files = pack.list_files(kind.directory(), MAX_LISTED_FILES);
+        let mut files = pack.list_files(kind.directory());
         files.retain(|file| !checker.is_referenced(kind, file));
         if let Some(first) = files.iter().min() {
             report.not_checked.push(format!(

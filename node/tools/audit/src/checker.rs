@@ -10,7 +10,7 @@ use portcullis_domain::ledger::{DrawVerifiedLeaf, Ledger};
 use portcullis_domain::scans::FIRST_SCAN_PASS;
 use portcullis_domain::visit::Closure;
 
-use crate::attachment::{Attachment, AttachmentKind, OmissionReason};
+use crate::attachment::{Attachment, AttachmentKind, OmissionReason, digest_of_file};
 use crate::gateways::GatewaySignatures;
 use crate::pack::{AttachmentContent, Pack};
 use crate::readings::DeviceKeys;
@@ -214,8 +214,7 @@ impl<'a> EntryChecker<'a> {
     /// Returns whether any entry so far references this file, ignoring its extension. Exact for up to
     /// [`MAX_CACHED_FILES`] files.
     pub(crate) fn is_referenced(&self, kind: AttachmentKind, file: &str) -> bool {
-        let digest = file.split_once('.').and_then(|(digest, _)| digest.parse().ok());
-        digest.is_some_and(|digest| self.checked_files.contains(&Attachment { kind, digest }))
+        digest_of_file(file).is_some_and(|digest| self.checked_files.contains(&Attachment { kind, digest }))
     }
 
     pub(crate) fn finish(self, report: &mut Report) {

@@ -6,8 +6,10 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-/// The value of [`PackManifest::format`].
+/// The value of [`PackManifest::format`] for a pack in which each attachment is a file.
 pub const FORMAT: &str = "portcullis-audit-pack/1";
+/// The format of a pack that has a [`RECORDS_FILE`].
+pub(crate) const FORMAT_WITH_RECORDS: &str = "portcullis-audit-pack/2";
 /// File name of the human-readable summary, which is not verified.
 pub const SUMMARY_FILE: &str = "summary.html";
 
@@ -16,6 +18,7 @@ pub(crate) const CHECKPOINT_FILE: &str = "checkpoint";
 pub(crate) const KEY_CHAIN_FILE: &str = "key-chain";
 pub(crate) const ENTRIES_FILE: &str = "log/entries";
 pub(crate) const HASHES_FILE: &str = "log/hashes";
+pub(crate) const RECORDS_FILE: &str = "personal/records";
 
 pub(crate) fn leaf_file(entry: u64) -> String {
     format!("entries/{entry}.leaf")
@@ -34,7 +37,7 @@ pub(crate) fn consistency_file(size: u64) -> String {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PackManifest {
-    /// Always [`FORMAT`].
+    /// [`FORMAT`], unless [`Writer::seal`](crate::Writer::seal) finds that the pack needs a later one.
     pub format: String,
     /// The period or case that the pack covers.
     pub scope: Scope,

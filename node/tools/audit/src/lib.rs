@@ -15,6 +15,7 @@ mod layout;
 mod pack;
 mod period;
 mod readings;
+mod records;
 mod report;
 #[cfg(test)]
 mod tests;

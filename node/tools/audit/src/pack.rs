@@ -1,28 +1,37 @@
 //! Reads a pack as untrusted input: only regular files under its directory are opened, and sizes are limited.
 
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::{ErrorKind, Read as _};
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
+use std::sync::OnceLock;
 
 use portcullis_domain::id::Digest;
 use portcullis_domain::text_file;
 
 use crate::attachment::{
-    Attachment, AttachmentKind, EXTENSIONS, OMITTED_EXTENSION, OmissionReason, SALT_EXTENSION, extension,
+    Attachment, AttachmentKind, EXTENSIONS, OMITTED_EXTENSION, OmissionReason, SALT_BYTES, SALT_EXTENSION,
+    digest_of_file, extension,
 };
-use crate::layout::{self, FORMAT, FileError, PackManifest};
+use crate::layout::{self, FORMAT, FORMAT_WITH_RECORDS, FileError, PackManifest, RECORDS_FILE};
+use crate::records::RecordFile;
 
 /// Size limit for a manifest, checkpoint, key chain or proof.
 const MAX_TEXT_BYTES: u64 = 1 << 20;
 const MAX_ATTACHMENT_BYTES: u64 = 512 << 20;
-const SALT_BYTES: usize = 16;
+/// The maximum number of file names to list in one directory.
+const MAX_LISTED_FILES: usize = 100_000;
 
 /// An audit pack on disk.
 #[derive(Debug)]
 pub struct Pack {
     directory: PathBuf,
     manifest: PackManifest,
+    /// Damage to the records file fails the verification rather than [`Pack::open`].
+    records: Result<Option<RecordFile>, String>,
+    /// The digests for which `personal/` has files, or `None` if there are too many to list.
+    personal_files: OnceLock<Option<BTreeSet<Digest>>>,
 }
 
 /// The result of looking up a file that an entry references.
@@ -57,13 +66,21 @@ impl Pack {
             bytes.ok_or_else(|| FileError::new(directory, "it has no pack.json, so it is not an audit pack"))?;
         let text = text_file::decode(&bytes).map_err(|error| FileError::new(&path, error))?;
         let json: serde_json::Value = serde_json::from_str(&text).map_err(|error| FileError::new(&path, error))?;
-        if json["format"] != FORMAT {
-            let reason = format!("its format is not {FORMAT}; use the portcullis release that exported it");
-            return Err(FileError::new(&path, reason));
-        }
+        let records = match json["format"].as_str() {
+            Some(FORMAT) => Ok(None),
+            Some(FORMAT_WITH_RECORDS) => open_required(directory, RECORDS_FILE)
+                .and_then(RecordFile::index)
+                .map(Some),
+            _ => {
+                let reason = "its format is unknown; use the portcullis release that exported it";
+                return Err(FileError::new(&path, reason));
+            }
+        };
         Ok(Self {
             directory: directory.to_owned(),
             manifest: serde_json::from_value(json).map_err(|error| FileError::new(&path, error))?,
+            records,
+            personal_files: OnceLock::new(),
         })
     }
 
@@ -80,8 +97,10 @@ impl Pack {
         if !attachment.kind.is_included_in(&self.manifest) {
             return Ok(AttachmentContent::Omitted(OmissionReason::LeftOut));
         }
-        let mut found = None;
-        for candidate in EXTENSIONS {
+        let mut found = self.read_record(attachment)?;
+        // A file beside a record must not contradict it, because a reader of the pack would take it for evidence.
+        let may_have_file = found.is_none() || self.may_have_personal_file(attachment.digest);
+        for candidate in EXTENSIONS.into_iter().filter(|_| may_have_file) {
             let name = attachment.path(candidate);
             let Some(bytes) = read(&self.directory, &name, MAX_ATTACHMENT_BYTES)? else {
                 continue;
@@ -108,8 +127,34 @@ impl Pack {
         reason.map(AttachmentContent::Omitted).ok_or_else(missing)
     }
 
-    /// Returns up to `limit` file names from a subdirectory of the pack.
-    pub(crate) fn list_files(&self, directory: &str, limit: usize) -> Vec<String> {
+    /// Returns the records file, if the pack's format has one.
+    pub(crate) fn records(&self) -> Result<Option<&RecordFile>, String> {
+        self.records.as_ref().map(Option::as_ref).map_err(String::clone)
+    }
+
+    fn read_record(&self, attachment: Attachment) -> Result<Option<AttachmentContent>, String> {
+        let Some(records) = self.records()?.filter(|_| attachment.kind == AttachmentKind::Personal) else {
+            return Ok(None);
+        };
+        Ok(records.get(attachment.digest)?.map(|record| match record {
+            Ok(mut salted) => AttachmentContent::Present {
+                name: RECORDS_FILE.to_owned(),
+                bytes: salted.split_off(SALT_BYTES),
+            },
+            Err(reason) => AttachmentContent::Omitted(reason),
+        }))
+    }
+
+    fn may_have_personal_file(&self, digest: Digest) -> bool {
+        let digests = self.personal_files.get_or_init(|| {
+            let files = self.list_files(AttachmentKind::Personal.directory());
+            (files.len() < MAX_LISTED_FILES).then(|| files.iter().filter_map(|file| digest_of_file(file)).collect())
+        });
+        digests.as_ref().is_none_or(|digests| digests.contains(&digest))
+    }
+
+    /// Returns up to [`MAX_LISTED_FILES`] file names from a subdirectory of the pack.
+    pub(crate) fn list_files(&self, directory: &str) -> Vec<String> {
         let path = self.directory.join(directory);
         let is_directory = path.symlink_metadata().is_ok_and(|metadata| metadata.is_dir());
         let files = is_directory
@@ -120,11 +165,11 @@ impl Pack {
         let names = files
             .flatten()
             .map(|file| file.file_name().to_string_lossy().into_owned());
-        names.take(limit).collect()
+        names.take(MAX_LISTED_FILES).collect()
     }
 
     pub(crate) fn open_file(&self, name: &str) -> Result<File, String> {
-        open(&self.directory, name)?.ok_or_else(|| format!("{name} is missing"))
+        open_required(&self.directory, name)
     }
 
     pub(crate) fn read_file(&self, name: &str, limit: u64) -> Result<Vec<u8>, String> {
@@ -140,6 +185,10 @@ impl Pack {
         let text = text_file::decode(&bytes).map_err(|error| format!("{name}: {error}"))?;
         text.parse().map_err(|error| format!("{name}: {error}"))
     }
+}
+
+fn open_required(directory: &Path, name: &str) -> Result<File, String> {
+    open(directory, name)?.ok_or_else(|| format!("{name} is missing"))
 }
 
 /// Opens a regular file, if it exists. Rejects symbolic links, devices and pipes.

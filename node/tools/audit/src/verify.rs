@@ -49,6 +49,7 @@ fn run_checks(
         (report.trusted, report.signed_by) = (true, Some(verified.key.label()));
         report.cosigned_by = verified.cosignatures.iter().map(|(key, _)| key.label()).collect();
     }
+    pack.records()?;
     match pack.manifest().scope {
         Scope::Case {
             inspection,

@@ -1,15 +1,18 @@
 //! Writes a pack into a temporary directory and renames it once complete.
 
+use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::{BufWriter, Write as _};
 use std::path::{Path, PathBuf};
 
 use portcullis_domain::merkle::leaf_hashes;
 use portcullis_tlog::{ConsistencyProof, KeyChain, Receipt, SignedCheckpoint};
+use portcullis_wire::photo::photo_format;
 use tempfile::TempDir;
 
-use crate::attachment::{Attachment, EXTENSIONS, OMITTED_EXTENSION, OmissionReason, SALT_EXTENSION, extension};
+use crate::attachment::{Attachment, AttachmentKind, OMITTED_EXTENSION, OmissionReason, SALT_EXTENSION, extension};
 use crate::layout::{self, FileError, PackManifest};
+use crate::records::{MAX_BODY_BYTES, MAX_RECORDS, Record, write_record};
 
 /// Builds a pack. Dropping the writer deletes the unpublished pack.
 #[derive(Debug)]
@@ -18,6 +21,9 @@ pub struct Writer {
     destination: PathBuf,
     /// The entries file and hashes file of a period pack.
     log: Option<[BufWriter<File>; 2]>,
+    records: Option<BufWriter<File>>,
+    record_count: usize,
+    attachments: BTreeSet<Attachment>,
 }
 
 #[allow(
@@ -44,6 +50,9 @@ impl Writer {
             directory: builder.tempdir_in(&parent).map_err(FileError::for_path(&parent))?,
             destination: destination.to_owned(),
             log: None,
+            records: None,
+            record_count: 0,
+            attachments: BTreeSet::new(),
         })
     }
 
@@ -86,26 +95,53 @@ impl Writer {
         self.write(&layout::consistency_file(proof.old), proof.to_string().as_bytes())
     }
 
-    /// Returns whether the file or its omission marker has already been written.
+    /// Returns whether the file has already been added or omitted.
     pub fn has_attachment(&self, attachment: Attachment) -> bool {
-        let mut extensions = EXTENSIONS.into_iter().chain([OMITTED_EXTENSION]);
-        extensions.any(|extension| self.path().join(attachment.path(extension)).exists())
+        self.attachments.contains(&attachment)
     }
 
-    /// Adds a file. The salt is empty except for personal data.
-    pub fn attach(&self, attachment: Attachment, salt: &[u8], content: &[u8]) -> Result<(), FileError> {
+    /// Adds a file, unless the pack has it. The salt is empty except for personal data.
+    pub fn attach(&mut self, attachment: Attachment, salt: &[u8], content: &[u8]) -> Result<(), FileError> {
+        if !self.attachments.insert(attachment) {
+            return Ok(());
+        }
+        let is_small = salt.len() + content.len() <= MAX_BODY_BYTES;
+        if self.takes_record(attachment) && is_small && photo_format(content).is_err() {
+            return self.add_record(attachment, &Ok([salt, content].concat()));
+        }
         if !salt.is_empty() {
             self.write(&attachment.path(SALT_EXTENSION), salt)?;
         }
         self.write(&attachment.path(extension(content)), content)
     }
 
-    /// Records why a file is omitted.
-    pub fn omit(&self, attachment: Attachment, reason: OmissionReason) -> Result<(), FileError> {
+    /// Records why a file is omitted, unless the pack has it.
+    pub fn omit(&mut self, attachment: Attachment, reason: OmissionReason) -> Result<(), FileError> {
+        if !self.attachments.insert(attachment) {
+            return Ok(());
+        }
+        if self.takes_record(attachment) {
+            return self.add_record(attachment, &Err(reason));
+        }
         self.write(
             &attachment.path(OMITTED_EXTENSION),
             format!("{}\n", reason.describe()).as_bytes(),
         )
+    }
+
+    /// Only a period has a records file. A case has few records, and its recipient should be able to open each.
+    fn takes_record(&self, attachment: Attachment) -> bool {
+        attachment.kind == AttachmentKind::Personal && self.log.is_some() && self.record_count < MAX_RECORDS
+    }
+
+    fn add_record(&mut self, attachment: Attachment, record: &Record) -> Result<(), FileError> {
+        let file = match self.records.take() {
+            Some(file) => file,
+            None => BufWriter::new(self.create_file(layout::RECORDS_FILE)?),
+        };
+        self.record_count += 1;
+        let written = write_record(self.records.insert(file), attachment.digest, record);
+        written.map_err(|error| FileError::new(&self.path().join(layout::RECORDS_FILE), error))
     }
 
     /// Completes the pack, so that it can be verified at [`Self::path`].
@@ -115,13 +151,17 @@ impl Writer {
         checkpoint: &SignedCheckpoint,
         keys: &KeyChain,
     ) -> Result<(), FileError> {
-        for mut file in self.log.take().into_iter().flatten() {
+        let mut manifest = manifest.clone();
+        if self.records.is_some() {
+            layout::FORMAT_WITH_RECORDS.clone_into(&mut manifest.format);
+        }
+        for mut file in self.log.take().into_iter().flatten().chain(self.records.take()) {
             let synced = file.flush().and_then(|()| file.get_ref().sync_all());
             synced.map_err(FileError::for_path(self.path()))?;
         }
         self.write(layout::CHECKPOINT_FILE, checkpoint.to_string().as_bytes())?;
         self.write(layout::KEY_CHAIN_FILE, keys.to_string().as_bytes())?;
-        let json = serde_json::to_string_pretty(manifest).map_err(|error| FileError::new(self.path(), error))?;
+        let json = serde_json::to_string_pretty(&manifest).map_err(|error| FileError::new(self.path(), error))?;
         self.write(layout::MANIFEST_FILE, format!("{json}\n").as_bytes())
     }
 

@@ -76,7 +76,7 @@ pub(super) async fn write_pack(cluster: &Cluster, args: &AuditExportArgs) -> Res
         manifest: &manifest,
     };
     let scope = match inspection {
-        Some(number) => Box::pin(exporter.write_case(&writer, InspectionNo(number), export_start.entries)).await?,
+        Some(number) => Box::pin(exporter.write_case(&mut writer, InspectionNo(number), export_start.entries)).await?,
         None => Box::pin(exporter.write_period(&mut writer, since, until)).await?,
     };
     let mut earlier_sizes: BTreeSet<u64> = saved_checkpoints.iter().map(|item| item.size).collect();
@@ -187,7 +187,12 @@ impl Exporter<'_> {
         }
     }
 
-    async fn write_case(&self, writer: &Writer, inspection: InspectionNo, entries: Vec<u64>) -> Result<Scope, Failure> {
+    async fn write_case(
+        &self,
+        writer: &mut Writer,
+        inspection: InspectionNo,
+        entries: Vec<u64>,
+    ) -> Result<Scope, Failure> {
         let mut case_history = Vec::new();
         for entry in entries {
             let (leaf, bytes, receipt) = self.fetch_with_proof(entry).await?;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures::{StreamExt as _, TryStreamExt as _, stream};
+use futures::{StreamExt as _, stream};
 use portcullis_audit::{Attachment, AttachmentKind, OmissionReason, PackManifest, Writer, mentions_other_container};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::Event;
@@ -20,21 +20,26 @@ use tonic::Code;
 use super::file_failure;
 use crate::cli::officers::readings;
 use crate::client::{Cluster, is_stream_retryable};
-use crate::failure::{CallKind, Failure};
+use crate::failure::{CallKind, Exit, Failure};
 
 pub(super) const RETRY_DELAY: Duration = Duration::from_millis(200);
 const MAX_CONCURRENT_REQUESTS: usize = 4;
+/// The most that `OpenCommitments` accepts.
+const RECORDS_PER_REQUEST: usize = 1024;
 
 /// A file's salt and content, or the reason for omitting the file.
 type FetchedFile = Result<(Bytes, Bytes), OmissionReason>;
+/// A file to download, with a log entry that references it and that entry's inspection.
+type PendingFile = (Attachment, (u64, Option<InspectionNo>));
 
 pub(super) struct AttachmentFetcher<'a> {
     cluster: &'a Cluster,
     manifest: &'a PackManifest,
     /// If set, files that mention any other container are withheld.
     only_container: Option<EquipmentId>,
-    /// Files to download, each with a log entry that references it and that entry's inspection.
     pending: BTreeMap<Attachment, (u64, Option<InspectionNo>)>,
+    /// False once a node has turned out to be older than 0.8.0, which added `OpenCommitments`.
+    can_fetch_pages: bool,
 }
 
 impl<'a> AttachmentFetcher<'a> {
@@ -44,6 +49,7 @@ impl<'a> AttachmentFetcher<'a> {
             manifest,
             only_container,
             pending: BTreeMap::new(),
+            can_fetch_pages: true,
         }
     }
 
@@ -57,24 +63,46 @@ impl<'a> AttachmentFetcher<'a> {
     }
 
     /// Downloads each pending file into the pack, or records why it was omitted.
-    pub(super) async fn fetch_pending(&mut self, writer: &Writer) -> Result<(), Failure> {
+    pub(super) async fn fetch_pending(&mut self, writer: &mut Writer) -> Result<(), Failure> {
         let pending = std::mem::take(&mut self.pending).into_iter();
+        let (mut records, mut files): (Vec<PendingFile>, Vec<PendingFile>) = pending
+            .filter(|(attachment, _)| !writer.has_attachment(*attachment))
+            .partition(|(attachment, _)| attachment.kind == AttachmentKind::Personal);
+        records.sort_by_key(|(_, (entry, _))| *entry);
+        let mut remaining = &records[..];
+        while self.can_fetch_pages && !remaining.is_empty() {
+            let page = self.fetch_page(remaining).await?;
+            self.can_fetch_pages = !page.is_empty();
+            for (record, (attachment, _)) in page.iter().zip(remaining) {
+                self.add_to_pack(writer, *attachment, decode_record(record))?;
+            }
+            remaining = remaining.get(page.len()..).unwrap_or_default();
+        }
+        files.extend(remaining);
         let this = &*self;
-        stream::iter(pending.filter(|(attachment, _)| !writer.has_attachment(*attachment)))
-            .map(|(attachment, reference)| Box::pin(this.fetch_one(writer, attachment, reference)))
-            .buffer_unordered(MAX_CONCURRENT_REQUESTS)
-            .try_collect()
-            .await
+        let mut downloads = stream::iter(files)
+            .map(|file| Box::pin(async move { (file.0, this.fetch_one(file).await) }))
+            .buffer_unordered(MAX_CONCURRENT_REQUESTS);
+        while let Some((attachment, fetched)) = downloads.next().await {
+            self.add_to_pack(writer, attachment, fetched?)?;
+        }
+        Ok(())
     }
 
-    async fn fetch_one(
-        &self,
-        writer: &Writer,
-        attachment: Attachment,
-        (entry, inspection): (u64, Option<InspectionNo>),
-    ) -> Result<(), Failure> {
+    /// Fetches the first of `records`. Returns none if the node lacks the method.
+    async fn fetch_page(&self, records: &[PendingFile]) -> Result<Vec<v1::OpenCommitmentResponse>, Failure> {
+        let commitments = records.iter().take(RECORDS_PER_REQUEST).map(record_request).collect();
+        match self.cluster.call(&v1::OpenCommitmentsRequest { commitments }).await {
+            // An unknown method has no reason code. Any other such failure recurs when the records are fetched singly.
+            Err(failure) if failure.exit == Exit::Error && failure.reason.is_none() => Ok(Vec::new()),
+            page => Ok(page?.records),
+        }
+    }
+
+    async fn fetch_one(&self, file: PendingFile) -> Result<FetchedFile, Failure> {
+        let (attachment, (_, inspection)) = file;
         let sha256 = Bytes::from(attachment.digest.0.to_vec());
-        let fetched = match attachment.kind {
+        Ok(match attachment.kind {
             AttachmentKind::Documents => self.fetch_document(sha256).await?,
             AttachmentKind::Readings => self.fetch_readings(sha256, inspection).await?,
             AttachmentKind::Models => {
@@ -82,17 +110,11 @@ impl<'a> AttachmentFetcher<'a> {
                 let model = self.cluster.call(&v1::GetModelRequest { sha256, consistency }).await?;
                 Ok((Bytes::new(), model.model))
             }
-            AttachmentKind::Personal => {
-                // The log holds only a salted hash of personal data (a cryptographic commitment). Opening the
-                // commitment returns the salt and the content.
-                let commitment = sha256;
-                let record = self
-                    .cluster
-                    .call(&v1::OpenCommitmentRequest { entry, commitment })
-                    .await?;
-                require_stored(record.state()).map(|()| (record.salt, record.content))
-            }
-        };
+            AttachmentKind::Personal => decode_record(&self.cluster.call(&record_request(&file)).await?),
+        })
+    }
+
+    fn add_to_pack(&self, writer: &mut Writer, attachment: Attachment, fetched: FetchedFile) -> Result<(), Failure> {
         match fetched {
             Ok((_, content)) if self.is_shared_with_other_container(attachment.kind, &content) => {
                 writer.omit(attachment, OmissionReason::Shared)
@@ -162,6 +184,17 @@ impl<'a> AttachmentFetcher<'a> {
         let mut details = timeline.into_iter().filter_map(|event| event.details);
         Ok(details.any(|detail| matches!(detail, Details::ReadingsDeleted(deleted) if !deleted.archived)))
     }
+}
+
+/// The log holds only a salted hash of personal data (a cryptographic commitment). Opening the commitment returns the
+/// salt and the content.
+fn record_request(&(attachment, (entry, _)): &PendingFile) -> v1::OpenCommitmentRequest {
+    let commitment = Bytes::from(attachment.digest.0.to_vec());
+    v1::OpenCommitmentRequest { entry, commitment }
+}
+
+fn decode_record(record: &v1::OpenCommitmentResponse) -> FetchedFile {
+    require_stored(record.state()).map(|()| (record.salt.clone(), record.content.clone()))
 }
 
 fn require_stored(state: v1::PersonalDataState) -> Result<(), OmissionReason> {

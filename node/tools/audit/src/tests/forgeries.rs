@@ -340,6 +340,11 @@ fn detects_shifted_boundary_between_salt_and_note() {
             let all = [&salt[..], content].concat();
             (*salt, *content) = (all[..split].to_vec(), all[split..].to_vec());
         }
-        assert_period_and_case_packs_fail(&log, log.last_index_of("hold_placed"), ["personal/"; 2]);
+        // The records file of a period stores no boundary.
+        assert_fails(
+            &log.case_pack(&[]).verify(),
+            Some(log.last_index_of("hold_placed")),
+            "personal/",
+        );
     }
 }

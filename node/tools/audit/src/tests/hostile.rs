@@ -50,6 +50,7 @@ fn corrupted_file_is_rejected_without_panic() {
         let passes = Pack::open(&pack.path("")).is_ok_and(|pack| verify(&pack, Some(&trust()), &saved).0.verified);
         // Some corruption of text files is harmless, such as in a proof's unused copy of the checkpoint.
         let every_byte_matters = file.parent().unwrap().ends_with("log")
+            || file.ends_with("personal/records")
             || file
                 .extension()
                 .is_some_and(|extension| extension != "json" && extension != "tlog-proof");

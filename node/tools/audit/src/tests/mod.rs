@@ -7,6 +7,7 @@ mod fixtures;
 mod forgeries;
 mod gateways;
 mod hostile;
+mod records;
 
 use std::fs;
 
