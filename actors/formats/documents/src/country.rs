@@ -2,6 +2,9 @@
 //!
 //! An unlisted code is treated as unknown, not as an error: the list changes, and traders send `ZZ` for "not known".
 
+use std::collections::HashSet;
+use std::sync::LazyLock;
+
 use crate::vocabulary;
 
 const CODES: &str = "\
@@ -16,13 +19,13 @@ const CODES: &str = "\
     SV SX SY SZ TC TD TF TG TH TJ TK TL TM TN TO TR TT TV TW TZ UA UG UM US UY UZ \
     VA VC VE VG VI VN VU WF WS XI XK YE YT ZA ZM ZW";
 
+static CODE_SET: LazyLock<HashSet<&str>> = LazyLock::new(|| CODES.split_ascii_whitespace().collect());
+
 /// Returns the two-letter code for a country's code or name, or for both, as in `China (CN)`.
 pub(crate) fn lookup(text: &str) -> Option<&'static str> {
     let find = |text: &str| {
-        let letters = vocabulary::words(text).concat();
-        let code = CODES
-            .split_ascii_whitespace()
-            .find(|code| code.eq_ignore_ascii_case(&letters));
+        let letters = vocabulary::words(text).concat().to_ascii_uppercase();
+        let code = CODE_SET.get(letters.as_str()).copied();
         code.or_else(|| vocabulary::find("country", text))
     };
     find(text).or_else(|| {
@@ -33,7 +36,7 @@ pub(crate) fn lookup(text: &str) -> Option<&'static str> {
 
 /// Returns whether `code` is a known country code.
 pub(crate) fn is_known(code: &str) -> bool {
-    code.len() == 2 && CODES.split_ascii_whitespace().any(|known| known == code)
+    CODE_SET.contains(code)
 }
 
 #[cfg(test)]

@@ -16,8 +16,22 @@ pub(crate) fn digit_count(text: &str) -> usize {
     text.bytes().filter(u8::is_ascii_digit).count()
 }
 
+/// Replaces each run of whitespace with one space, and trims both ends.
+pub(crate) fn collapse_whitespace(text: &str) -> String {
+    let mut line = String::with_capacity(text.len() + 1);
+    for word in text.split_whitespace() {
+        line.push_str(word);
+        line.push(' ');
+    }
+    line.pop();
+    line
+}
+
 /// Splits a field into bill or seal numbers, collapsing the whitespace in each.
 pub(crate) fn split_numbers(text: &str) -> Vec<String> {
+    if !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
+        return vec![text.to_owned()];
+    }
     let is_thousands_group = |(index, group): (usize, &str)| {
         digit_count(group) == group.len() && (group.len() == 3 || (index == 0 && group.len() < 3))
     };
@@ -26,7 +40,7 @@ pub(crate) fn split_numbers(text: &str) -> Vec<String> {
     }
     let mut values = Vec::new();
     for part in text.split([',', ';', '\n', '\r', '、', '，', '；']) {
-        let line = Vec::from_iter(normalize_code(part).split_whitespace()).join(" ");
+        let line = collapse_whitespace(&normalize_code(part));
         split(&line, &SEPARATORS, &mut values);
     }
     values

@@ -392,11 +392,9 @@ pub(crate) fn normalize_code(text: &str) -> Cow<'_, str> {
     if !text.is_ascii() {
         return Cow::Owned(ascii_digits(text).nfkc().collect::<String>().trim().to_owned());
     }
-    let is_digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
-    match text.split_once(['.', ',']) {
-        Some((whole, zeros)) if is_digits(whole) && is_digits(zeros) && zeros.bytes().all(|zero| zero == b'0') => {
-            whole.into()
-        }
+    let (whole, rest) = text.split_at(text.bytes().take_while(u8::is_ascii_digit).count());
+    match rest.as_bytes() {
+        [b'.' | b',', b'0', zeros @ ..] if !whole.is_empty() && zeros.iter().all(|zero| *zero == b'0') => whole.into(),
         _ => text.into(),
     }
 }

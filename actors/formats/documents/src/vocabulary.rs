@@ -71,11 +71,13 @@ pub(crate) fn spellings() -> impl Iterator<Item = Spelling> {
 
 /// Splits text into lower-case words without accents, Arabic letter variants or the Arabic article.
 pub(crate) fn words(text: &str) -> Vec<String> {
+    split_words(&fold(text)).map(str::to_owned).collect()
+}
+
+/// Converts text to lower case, without accents or Arabic letter variants.
+fn fold(text: &str) -> String {
     if text.is_ascii() {
-        let words = text
-            .split(|c: char| !c.is_ascii_alphanumeric())
-            .filter(|word| !word.is_empty());
-        return words.map(str::to_ascii_lowercase).collect();
+        return text.to_ascii_lowercase();
     }
     let (text, mut plain) = (ascii_digits(text), String::with_capacity(text.len()));
     for letter in text
@@ -95,34 +97,43 @@ pub(crate) fn words(text: &str) -> Vec<String> {
             letter => plain.push(letter),
         }
     }
-    let words = plain
-        .split(|c: char| !c.is_alphanumeric())
-        .filter(|word| !word.is_empty());
-    let stems = words.map(|word| {
+    plain
+}
+
+/// Splits the result of [`fold`] into words, and strips the Arabic article.
+fn split_words(folded: &str) -> impl Iterator<Item = &str> {
+    let words = folded.split(|c: char| !c.is_alphanumeric());
+    words.filter(|word| !word.is_empty()).map(|word| {
+        if word.as_bytes()[0].is_ascii() {
+            return word;
+        }
         let stem = ["ال", "بال", "لل"]
             .iter()
             .find_map(|article| word.strip_prefix(article));
         stem.filter(|stem| stem.chars().nth(1).is_some()).unwrap_or(word)
-    });
-    stems.map(str::to_owned).collect()
+    })
 }
 
 /// Yields the joined words of `text`, and then the same without the connectives between them, if there are any.
 fn keys(text: &str) -> impl Iterator<Item = String> + use<> {
-    let words = if text.len() > SPELLING_BYTES_MAX {
-        Vec::new()
-    } else {
-        words(text)
+    let folded = fold(if text.len() > SPELLING_BYTES_MAX { "" } else { text });
+    let (full, short) = match folded.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
+        true => (folded, None),
+        false => {
+            let words = Vec::from_iter(split_words(&folded));
+            (words.concat(), join_without_connectives(&words))
+        }
     };
-    let is_kept = |index: &usize| *index == 0 || index + 1 == words.len() || !CONNECTIVES.contains(&words[*index]);
-    let short: String = (0..words.len())
-        .filter(is_kept)
-        .map(|index| words[index].as_str())
-        .collect();
-    let full = words.concat();
+    Some(full).filter(|key| !key.is_empty()).into_iter().chain(short)
+}
+
+fn join_without_connectives(words: &[&str]) -> Option<String> {
+    let [first, inner @ .., last] = words else { return None };
+    inner.iter().find(|word| CONNECTIVES.contains(**word))?;
+    let kept = inner.iter().filter(|word| !CONNECTIVES.contains(**word));
+    let short: String = [first].into_iter().chain(kept).chain([last]).copied().collect();
     // The letters of an abbreviation such as "P.O.D." are not connectives.
-    let short = (short != full && short.len() > 4).then_some(short);
-    [full].into_iter().chain(short).filter(|key| !key.is_empty())
+    (short.len() > 4).then_some(short)
 }
 
 fn matches(text: &str) -> impl Iterator<Item = &'static Spelling> + use<> {
@@ -141,8 +152,10 @@ pub(crate) fn is_any(terms: &[&str], text: &str) -> bool {
 
 /// Returns whether a single word of `text` spells `term`.
 pub(crate) fn mentions(term: &str, text: &str) -> bool {
-    let words = words(text);
-    let mut found = words.iter().filter_map(|word| SPELLINGS_BY_KEY.get(word)).flatten();
+    let folded = fold(text);
+    let mut found = split_words(&folded)
+        .filter_map(|word| SPELLINGS_BY_KEY.get(word))
+        .flatten();
     found.any(|spelling| spelling.term == term)
 }
 

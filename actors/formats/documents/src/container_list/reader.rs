@@ -179,6 +179,8 @@ impl<'a> Reader<'a> {
             SheetState::new(sheet, headers, cover_grams_per_unit),
             BTreeMap::<u64, Vec<usize>>::new(),
         );
+        // Entries are large, so growing the list step by step would copy megabytes.
+        self.entries.reserve(sheet.rows.len());
         for (position, (line, row)) in sheet.rows.iter().enumerate() {
             match headers[..headers.partition_point(|header| header.rows.start <= position)].last() {
                 Some(header) if header.rows.contains(&position) => {

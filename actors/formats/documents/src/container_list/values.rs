@@ -1,5 +1,7 @@
 //! Lenient parsers for cell values, accepting the spellings that people and spreadsheets use.
 
+use std::borrow::Cow;
+
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::manifest::PartyRole;
 use portcullis_domain::routing::{Bill, Direction};
@@ -30,7 +32,16 @@ pub(super) fn trimmed(text: &str) -> &str {
 
 /// Collapses whitespace to single spaces and composes accents.
 pub(super) fn one_line(text: &str) -> String {
-    Vec::from_iter(normalize_code(text).split_whitespace()).join(" ")
+    multi_value::collapse_whitespace(&normalize_code(text))
+}
+
+/// Composes accents, because a decomposed one would split its word.
+fn compose_accents(text: &str) -> Cow<'_, str> {
+    if text.is_ascii() {
+        text.into()
+    } else {
+        Cow::Owned(text.nfc().collect())
+    }
 }
 
 /// Returns whether a cell is a short phrase for `term`. Excludes country codes such as `NA`, and errors such as `#N/A`.
@@ -57,7 +68,7 @@ pub(super) fn is_formula_error(text: &str) -> bool {
 /// Returns whether a cell is a ditto mark, which repeats the cell above. Lower-case `do` is a ditto mark, but `DO` is a
 /// country code.
 pub(super) fn is_ditto(text: &str) -> bool {
-    contains_word("\" '' \u{3003} \u{201d} \u{201c} \u{201e} ,, -\"- -do- do.", text)
+    (text.len() <= 4 && contains_word("\" '' \u{3003} \u{201d} \u{201c} \u{201e} ,, -\"- -do- do.", text))
         || text == "do"
         || is_phrase_for("ditto", text)
 }
@@ -89,8 +100,7 @@ pub(super) fn parse_same_as_role(text: &str, column: Column) -> Option<PartyRole
 
 /// Returns whether a number or code cell contains words that may identify a party or goods. False for `INV 2027-1`.
 pub(super) fn has_prose(text: &str) -> bool {
-    // A decomposed accent would split its word.
-    let text = &String::from_iter(text.nfc());
+    let text = &*compose_accents(text);
     let has_number = text.bytes().filter(u8::is_ascii_digit).count() >= 3;
     let mut words = text.split(|c: char| !c.is_alphanumeric()).filter(|word| {
         Relevance::of_unknown_field(word) == Relevance::Text
@@ -138,12 +148,12 @@ pub(super) fn is_boilerplate(text: &str) -> bool {
 /// Returns whether `text` contains a word such as "total".
 pub(super) fn mentions_total(text: &str) -> bool {
     text.split(char::is_numeric)
-        .any(|part| vocabulary::mentions("total", part))
+        .any(|part| !part.is_empty() && vocabulary::mentions("total", part))
 }
 
 /// Counts the words with at least three letters and no digits. A code has at most one such word.
 pub(super) fn count_long_words(text: &str) -> usize {
-    let text = String::from_iter(text.nfc());
+    let text = compose_accents(text);
     let words = text.split(|c: char| !c.is_alphanumeric());
     words
         .filter(|word| word.len() >= 3 && word.chars().all(char::is_alphabetic))

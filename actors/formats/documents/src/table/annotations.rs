@@ -1,6 +1,7 @@
 //! Extracts workbook content other than cell values: merged ranges, hidden rows and columns, comments, text boxes,
 //! pictures and page headers.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{Cursor, Read as _};
 
@@ -45,7 +46,7 @@ enum Node<'a> {
 }
 
 fn is_set(tag: &BytesStart<'_>, flag: &str) -> bool {
-    matches!(attribute(tag, flag).as_str(), "1" | "true")
+    matches!(&*attribute(tag, flag), "1" | "true")
 }
 
 impl<'b> Package<'b> {
@@ -63,8 +64,8 @@ impl<'b> Package<'b> {
         let mut is_uncalculated = false;
         package.scan(&main, |node| match node {
             Node::Open("sheet", tag) => {
-                let part = parts.get(&attribute(tag, "id"));
-                sheets.extend(part.map(|(_, part)| (attribute(tag, "name"), part.clone())));
+                let part = parts.get(&*attribute(tag, "id"));
+                sheets.extend(part.map(|(_, part)| (attribute(tag, "name").into_owned(), part.clone())));
             }
             Node::Open("calcPr", tag) => is_uncalculated = is_set(tag, "fullCalcOnLoad"),
             _ => {}
@@ -94,9 +95,10 @@ impl<'b> Package<'b> {
             Node::Open("col", tag) => annotations.has_hidden_columns |= is_set(tag, "hidden"),
             Node::Open("c", tag) => {
                 position = parse_cell_ref(&attribute(tag, "r")).unwrap_or(position);
-                is_string_formula = attribute(tag, "t") == "str";
+                let cell_type = attribute(tag, "t");
+                is_string_formula = cell_type == "str";
                 // Excel stores a picture inside a cell as an error value (`t="e"`) with value metadata (`vm`).
-                if attribute(tag, "t") == "e" && !attribute(tag, "vm").is_empty() {
+                if cell_type == "e" && !attribute(tag, "vm").is_empty() {
                     annotations.pictures.push(Picture {
                         first_line: position.0,
                         ..Picture::default()
@@ -178,7 +180,7 @@ impl<'b> Package<'b> {
             if let Node::Open("Relationship", tag) = node {
                 let kind = attribute(tag, "Type").rsplit('/').next().unwrap_or_default().to_owned();
                 related.insert(
-                    attribute(tag, "Id"),
+                    attribute(tag, "Id").into_owned(),
                     (kind, resolve_path(folder, &attribute(tag, "Target"))),
                 );
             }
@@ -215,17 +217,20 @@ impl<'b> Package<'b> {
 }
 
 fn local_name(name: &str) -> &str {
-    name.rsplit(':').next().unwrap_or(name)
+    let prefix_end = name.bytes().rposition(|byte| byte == b':');
+    &name[prefix_end.map_or(0, |colon| colon + 1)..]
 }
 
-fn attribute(tag: &BytesStart<'_>, name: &str) -> String {
+fn attribute<'t>(tag: &'t BytesStart<'_>, name: &str) -> Cow<'t, str> {
     let mut attributes = tag.attributes();
     let found = attributes
         .with_checks(false)
         .map_while(Result::ok)
         .find(|attr| local_name(attr.key.0) == name);
-    let value = found.and_then(|attr| Some(unescape(&attr.value).ok()?.into_owned()));
-    value.unwrap_or_default()
+    match found.map(|attr| attr.value).unwrap_or_default() {
+        value if !value.contains('&') => value,
+        value => unescape(&value).unwrap_or_default().into_owned().into(),
+    }
 }
 
 fn resolve_path(folder: &str, target: &str) -> String {

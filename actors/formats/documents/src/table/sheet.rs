@@ -103,7 +103,7 @@ fn parse_text(text: &str, separator: u8, limit: usize) -> Result<Sheet, TableErr
         splitter.read_row(|cell| cells.extend((cells.len() <= COLUMNS_MAX).then_some(cell)));
         TableError::check_limit(cells.len(), COLUMNS_MAX, "columns")?;
         let content = cells.as_slice();
-        let quoted_line_breaks = match content.matches(['\r', '\n']).count() {
+        let quoted_line_breaks = match content.matches('\r').count() + content.matches('\n').count() {
             0 => 0,
             count => count - content.matches("\r\n").count(),
         };

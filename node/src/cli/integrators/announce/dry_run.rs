@@ -253,24 +253,17 @@ fn findings_json(findings: &[Finding]) -> Value {
 impl Preview {
     fn json(&self, terminal: &str) -> Value {
         let column = |item: &ColumnInfo| json!({ "sheet": item.sheet, "line": item.line, "column": item.letter, "header": item.header, "meaning": item.meaning });
-        let container = |item: &Entry| {
-            json!({
-                "equipment_id": item.id,
-                "position": item.position,
-                "action": item.action,
-                "detail": item.detail,
-                "manifest": to_json("Manifest", &encode_declaration(&item.manifest)),
-                "findings": findings_json(&item.findings),
-            })
-        };
-        json!({
+        let mut document = json!({
             "dry_run": true,
             "format": self.format,
             "terminal": terminal,
             "columns": Value::from_iter(self.columns.iter().map(column)),
-            "containers": Value::from_iter(self.containers.iter().map(container)),
+            "containers": null,
             "findings": findings_json(&self.findings),
-        })
+        });
+        // `json!` would copy every container.
+        document["containers"] = self.containers.iter().map(Entry::json).collect();
+        document
     }
 
     fn text(&self, layout: Layout, terminal: &str) -> String {
@@ -348,6 +341,19 @@ fn format_party(party: &Party) -> String {
 }
 
 impl Entry {
+    fn json(&self) -> Value {
+        let mut entry = json!({
+            "equipment_id": self.id,
+            "position": self.position,
+            "action": self.action,
+            "detail": self.detail,
+            "manifest": null,
+            "findings": findings_json(&self.findings),
+        });
+        entry["manifest"] = to_json("Manifest", &encode_declaration(&self.manifest));
+        entry
+    }
+
     fn text(&self, layout: Layout) -> String {
         let (manifest, routing) = (&self.manifest, &self.manifest.routing);
         let state = [(manifest.empty, "empty"), (routing.full, "full")]

@@ -20,7 +20,8 @@ fn invalid_reference_relevance(text: &str) -> Relevance {
 impl ManifestDraft {
     pub(super) fn add_routing(&mut self, fields: &[Field<'_>], notation: Notation) {
         let mut bills = fields_in(fields, Column::Bill).chain(fields_in(fields, Column::HouseBill));
-        let has_bill = bills.any(|field| values::parse_bills(field.text, false).any(|(_, bill)| bill.is_some()));
+        let has_bill_and_reference = fields_in(fields, Column::Reference).next().is_some()
+            && bills.any(|field| values::parse_bills(field.text, false).any(|(_, bill)| bill.is_some()));
         // The first value wins, so put actual times before estimates and IMO numbers before call signs.
         let mut ordered = Vec::from_iter(fields);
         ordered.sort_by_cached_key(|field| match field.meaning.column {
@@ -36,7 +37,7 @@ impl ManifestDraft {
                     self.usage.register(position, invalid_reference_relevance(field.text))
                 }
                 // A bill of lading takes precedence as the reference.
-                Column::Reference if has_bill || field.text.len() > TEXT_MAX => {
+                Column::Reference if has_bill_and_reference || field.text.len() > TEXT_MAX => {
                     self.usage.register(position, Relevance::Value)
                 }
                 Column::Reference => self.usage.mark_used(&position),

@@ -107,11 +107,11 @@ impl<'a> TableRow<'a> {
     fn merged_text(&self, column: usize) -> (u64, &'a str) {
         let (sheet, text) = (self.sheet, cell(self.cells, column));
         let first_line = merged_range(sheet, self.line, column).map_or(self.line, |(first, _)| first);
-        let index = row_index(sheet, first_line);
-        if let Some((_, first_row)) = sheet.rows.get(index).filter(|(line, _)| *line == first_line)
-            && first_line < self.line
-            && index >= self.header.rows.end
+        if first_line < self.line
             && text.is_empty()
+            && let index = row_index(sheet, first_line)
+            && let Some((_, first_row)) = sheet.rows.get(index).filter(|(line, _)| *line == first_line)
+            && index >= self.header.rows.end
         {
             return (first_line, cell(first_row, column));
         }
@@ -337,9 +337,11 @@ impl<'a> TableRow<'a> {
         let (header, line, row) = (self.header, self.line, self.cells);
         let looks_like_row =
             |text: &str| text.contains(char::from(separator)) && find_container_numbers(text).next().is_some();
-        if row
-            .iter()
-            .any(|text| text.split(['\n', '\r']).skip(1).any(looks_like_row))
+        let has_line_break = row.as_slice().contains('\n') || row.as_slice().contains('\r');
+        if has_line_break
+            && row
+                .iter()
+                .any(|text| text.split(['\n', '\r']).skip(1).any(looks_like_row))
         {
             let reason = format!("line {line} has a quotation mark that is closed in a later row or never");
             return Err(TableError::Quotes(reason).into());
