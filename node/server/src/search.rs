@@ -7,12 +7,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use portcullis_consensus::{Blocking, Consensus, Consistency, LogLoad};
-use portcullis_domain::id::Digest;
+use portcullis_domain::id::{CommandNo, Digest};
+use portcullis_domain::inspection::Stage;
+use portcullis_domain::ledger::Ledger;
 use portcullis_domain::store_fault::{StoreCondition, StoreKind};
 use portcullis_reports::source::{self, Source};
 use portcullis_search::{Cursor, Error, Index, Reader};
 use tokio::sync::{Notify, Semaphore, watch};
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use crate::projection::{self, Batch, Consumer};
@@ -34,6 +36,11 @@ const BATCH_PAUSE: Duration = Duration::from_secs(5);
 const BUSY_BATCH_ENTRIES: usize = 256;
 /// If the index lags by more than this many entries and the log is not busy, it catches up without pausing.
 const SKIP_PAUSE_LAG: u64 = 1024;
+/// The longest extension of a pause for containers that await their selection.
+const MAX_YIELD: Duration = Duration::from_secs(30);
+/// The index does not yield if it lags by more entries than a large vessel adds, so that it can catch up for a query.
+const MAX_YIELD_LAG: u64 = 32 * 1024;
+const YIELD_POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// A failed search query.
 #[derive(Debug, thiserror::Error)]
@@ -245,25 +252,33 @@ impl Consumer for Indexer {
     }
 
     async fn consume(&mut self, batch: Batch) -> anyhow::Result<()> {
-        let Some(next) = batch.last().map(|(entry, _)| entry + 1) else {
+        let Some((last_entry, last_bytes)) = batch.last() else {
             return Ok(());
         };
-        let appended = run_blocking(&self.shared, move |index| index.append(&batch)).await;
+        let leaf_cache = self.consensus.leaf_cache().clone();
+        let (next, last_command) = (last_entry + 1, leaf_cache.decode(*last_entry, last_bytes)?.number);
+        let append = move |index: &Index| index.append(&batch, |entry, bytes| leaf_cache.take(entry, bytes));
+        let appended = run_blocking(&self.shared, append).await;
         appended.inspect_err(|error| self.shared.report_fault(error))?;
         self.shared.indexed.send_replace(next);
         // Publish the cursor now, so that the pause does not count as lag.
         tasks::set_cursor(next);
-        let size = self.sample_load();
-        if size <= next + SKIP_PAUSE_LAG {
+        let has_caught_up = self.sample_load() <= next + SKIP_PAUSE_LAG;
+        if has_caught_up {
             self.shared.health.set(StoreKind::Search, StoreCondition::Damaged, None);
-        } else if !self.log_is_busy {
-            return Ok(());
         }
-        let mut awaited = self.shared.awaited_log_size.subscribe();
+        let least = match has_caught_up || self.log_is_busy {
+            true => BATCH_PAUSE,
+            false => Duration::ZERO,
+        };
+        let should_yield = || {
+            let view = self.consensus.view();
+            view.log_size <= next + MAX_YIELD_LAG && selections_wait(&view.ledger, last_command)
+        };
         tokio::select! {
             biased;
             () = self.state_lost() => anyhow::bail!("the search index is missing or damaged"),
-            _ = timeout(BATCH_PAUSE, awaited.wait_for(|wanted| *wanted > next)) => {}
+            () = pause(least, should_yield, self.shared.awaited_log_size.subscribe(), next) => {}
         }
         self.sample_load();
         Ok(())
@@ -271,5 +286,66 @@ impl Consumer for Indexer {
 
     async fn state_lost(&self) {
         self.shared.damaged.notified().await;
+    }
+}
+
+/// Whether the cluster is about to select a container that has changed after `since`. Containers that wait for
+/// something else, such as their manifest, do not count.
+fn selections_wait(ledger: &Ledger, since: CommandNo) -> bool {
+    ledger.is_selective()
+        && ledger.changed_since(since).any(|case| {
+            (case.stage == Stage::Announced || ledger.awaits_selection(case)) && !ledger.defers_selection(case)
+        })
+}
+
+/// Waits for `least`, and then for at most [`MAX_YIELD`] while `should_yield` holds. Returns at once if a query waits
+/// for entry `next` or a later one.
+async fn pause(
+    least: Duration,
+    should_yield: impl Fn() -> bool,
+    mut awaited_log_size: watch::Receiver<u64>,
+    next: u64,
+) {
+    let yielding = async {
+        sleep(least).await;
+        while should_yield() {
+            sleep(YIELD_POLL_INTERVAL).await;
+        }
+    };
+    tokio::select! {
+        biased;
+        _ = awaited_log_size.wait_for(|awaited| *awaited > next) => {}
+        _ = timeout(least + MAX_YIELD, yielding) => {}
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::time::Instant;
+
+    use super::*;
+
+    /// Returns the length of a pause in seconds, given when the selections end and when a query arrives.
+    async fn pause_s(selections_end_s: u64, query_s: u64) -> u64 {
+        let (started, awaited) = (Instant::now(), watch::Sender::new(7));
+        let should_yield = || started.elapsed().as_secs() < selections_end_s;
+        let query = async {
+            sleep(Duration::from_secs(query_s)).await;
+            awaited.send_replace(8);
+            std::future::pending().await
+        };
+        tokio::select! {
+            () = pause(BATCH_PAUSE, should_yield, awaited.subscribe(), 7) => started.elapsed().as_secs(),
+            never = query => never,
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_index_yields_to_selections_for_a_limited_time_and_never_while_a_query_waits() {
+        assert_eq!(pause_s(0, 999).await, BATCH_PAUSE.as_secs());
+        assert_eq!(pause_s(12, 999).await, 12);
+        assert_eq!(pause_s(999, 999).await, (BATCH_PAUSE + MAX_YIELD).as_secs());
+        assert_eq!(pause_s(999, 1).await, 1);
+        assert_eq!(pause_s(999, 9).await, 9);
     }
 }

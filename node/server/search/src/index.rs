@@ -6,6 +6,8 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError, RwLock};
 
+use portcullis_domain::codec::CodecError;
+use portcullis_domain::event::Leaf;
 use rusqlite::{Connection, OpenFlags};
 
 use crate::error::Error;
@@ -14,7 +16,7 @@ use crate::write::{self, Cursor};
 
 /// Raise this when the schema, the terms, the encoding of an inspection or its fact row changes. An index of another format is
 /// rebuilt.
-const FORMAT: i32 = 15;
+const FORMAT: i32 = 16;
 const FILE: &str = "inspections.sqlite";
 /// An inspection has a little over 2 kB, so pages of 4 kB would stay half empty.
 const PAGE_BYTES: u32 = 8192;
@@ -32,8 +34,10 @@ const VFS: &str = "unix-excl";
 const SCHEMA: &str = "
     CREATE TABLE cursor (id INTEGER PRIMARY KEY, entry INTEGER NOT NULL, digest BLOB NOT NULL);
     CREATE TABLE inspection (
-        no INTEGER PRIMARY KEY, announced_ms INTEGER NOT NULL, concluded INTEGER NOT NULL, record BLOB NOT NULL
+        no INTEGER PRIMARY KEY, announced_ms INTEGER NOT NULL, concluded INTEGER NOT NULL, status INTEGER NOT NULL,
+        record BLOB NOT NULL
     );
+    CREATE INDEX status ON inspection (status);
     CREATE TABLE hour (hour INTEGER PRIMARY KEY, first INTEGER NOT NULL, last INTEGER NOT NULL);
     CREATE INDEX concluded ON inspection (no) WHERE concluded;
     CREATE TABLE fact (no INTEGER PRIMARY KEY, active_ms INTEGER NOT NULL, record BLOB NOT NULL);
@@ -95,16 +99,21 @@ impl Index {
     }
 
     /// Atomically applies consecutive entries of the decision log, skipping those that are already indexed.
+    /// `decode` returns the leaf for an entry's number and bytes.
     ///
     /// # Errors
     /// Fails if an entry cannot be decoded or written. After any error, call [`Self::open`] and resume from the
     /// returned cursor.
-    pub fn append(&self, entries: &[(u64, impl AsRef<[u8]>)]) -> Result<(), Error> {
+    pub fn append(
+        &self,
+        entries: &[(u64, impl AsRef<[u8]>)],
+        decode: impl Fn(u64, &[u8]) -> Result<Leaf, CodecError>,
+    ) -> Result<(), Error> {
         let mut writer = self.writer();
         let db = writer
             .as_mut()
             .ok_or_else(|| Error::Storage("it is not open".to_owned()))?;
-        self.with_damage_check(|| write::append(db, entries))
+        self.with_damage_check(|| write::append(db, entries, decode))
     }
 
     /// Runs queries on one snapshot. Readers and the writer do not wait for each other.

@@ -1,5 +1,5 @@
 //! The search index for inspections, stored in SQLite. Each inspection, open or closed, has a row, full-text (FTS5)
-//! terms for all searchable fields, and a compact fact row for reports. Start at `Index`.
+//! terms for most searchable fields, and a compact fact row for reports. Start at `Index`.
 //!
 //! The index is a projection of the decision log. The rows and the cursor change in one transaction, so it always
 //! reflects a prefix of the log. If it is deleted, corrupt or in another format, it is rebuilt from entry 0. All calls
@@ -14,6 +14,7 @@
 //! | `images`, `load_tree` | list the X-ray images, and find similar loads |
 //! | `references` | chooses the images to compare a scan with |
 //! | `record` | serialises inspections |
+//! | `status` | finds inspections by disposition and tier |
 //! | `terms` | converts inspections and queries to full-text terms |
 
 mod error;
@@ -25,6 +26,7 @@ mod read;
 mod record;
 mod references;
 mod source;
+mod status;
 mod terms;
 mod write;
 

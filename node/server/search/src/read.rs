@@ -1,14 +1,17 @@
 //! Queries the index. Rows are streamed to a visitor, so memory use does not grow with the page size.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use portcullis_domain::id::{InspectionNo, TerminalId, Timestamp};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::search::Query;
-use rusqlite::{Connection, Params};
+use rusqlite::types::Value;
+use rusqlite::{Connection, OptionalExtension as _, Params, params_from_iter};
 
 use crate::error::Error;
 use crate::facts::saturating_i64;
+use crate::status::StatusFilter;
 use crate::write::{self, HOUR_MS};
 use crate::{record, terms};
 
@@ -102,43 +105,78 @@ impl Reader<'_> {
         Ok(self.0.query_row(bounds, hours, |row| row.try_into())?)
     }
 
-    /// Visits the matches of a full-text expression within the period and page of `query`.
+    /// Visits the matches of a full-text expression that have the status, period and page of `query`.
     fn visit_matches(
         &self,
         expression: Option<String>,
         query: &Query,
         mut visit: impl FnMut(Inspection) -> bool,
     ) -> Result<Option<InspectionNo>, Error> {
-        let since = query.since.map_or(0, |at| saturating_i64(at.0));
-        let until = query.until.map_or(i64::MAX, |at| saturating_i64(at.0));
         let (from, end) = self.inspection_range(query.since, query.until)?;
         let end = end.min(query.before.map_or(i64::MAX, |before| saturating_i64(before.0)));
+        let (since, until) = (
+            query.since.map_or(0, |at| saturating_i64(at.0)),
+            query.until.map_or(i64::MAX, |at| saturating_i64(at.0)),
+        );
+        let mut select = self
+            .0
+            .prepare("SELECT record FROM inspection WHERE no = ? AND announced_ms >= ? AND announced_ms < ?")?;
         let (mut last_of_page, mut has_more) = (None, false);
-        // Once `visit` has ended the page, read one more row to learn whether there is a next page.
-        let visit_row = |case: Inspection| {
+        // Once `visit` has ended the page, find one more row to learn whether there is a next page.
+        self.visit_numbers(expression, StatusFilter::new(self.0, query)?, from..end, |no| {
+            let found = select.query_row((no, since, until), |row| row.get::<_, Vec<u8>>(0));
+            let Some(bytes) = found.optional()? else {
+                return Ok(true);
+            };
             has_more = last_of_page.is_some();
             if !has_more {
+                let case = record::decode(&bytes)?;
                 let no = case.no;
                 last_of_page = (!visit(case)).then_some(no);
             }
-            !has_more
-        };
-        match expression {
-            Some(expression) => self.visit_rows(
-                "SELECT record FROM terms CROSS JOIN inspection ON no = terms.rowid
-                 WHERE terms MATCH ? AND terms.rowid >= ? AND terms.rowid < ? AND announced_ms >= ? AND announced_ms < ?
-                 ORDER BY terms.rowid DESC",
-                (expression, from, end, since, until),
-                visit_row,
-            ),
-            None => self.visit_rows(
-                "SELECT record FROM inspection WHERE no >= ? AND no < ? AND announced_ms >= ? AND announced_ms < ?
-                 ORDER BY no DESC",
-                (from, end, since, until),
-                visit_row,
-            ),
-        }?;
+            Ok(!has_more)
+        })?;
         Ok(last_of_page.filter(|_| has_more))
+    }
+
+    /// Visits the inspection numbers in `range` that match both conditions, newest first, until `visit` returns false.
+    fn visit_numbers(
+        &self,
+        expression: Option<String>,
+        mut status: Option<StatusFilter<'_>>,
+        range: Range<i64>,
+        mut visit: impl FnMut(i64) -> Result<bool, Error>,
+    ) -> Result<(), Error> {
+        let select = match (&expression, &mut status) {
+            (Some(_), _) => {
+                "SELECT rowid FROM terms WHERE rowid >= ? AND rowid < ? AND terms MATCH ? ORDER BY rowid DESC"
+            }
+            (None, None) => "SELECT no FROM inspection WHERE no >= ? AND no < ? ORDER BY no DESC",
+            (None, Some(status)) => {
+                let mut end = range.end;
+                while let Some(no) = status.newest_below(end)?
+                    && no >= range.start
+                    && visit(no)?
+                {
+                    end = no;
+                }
+                return Ok(());
+            }
+        };
+        let bounds = [range.start, range.end].map(Value::from);
+        let mut statement = self.0.prepare(select)?;
+        let mut rows = statement.query(params_from_iter(bounds.into_iter().chain(expression.map(Value::from))))?;
+        while let Some(row) = rows.next()? {
+            let no: i64 = row.get(0)?;
+            let newest_match = match &mut status {
+                Some(status) => status.newest_below(no + 1)?,
+                None => Some(no),
+            };
+            if newest_match.is_none() || (newest_match == Some(no) && !visit(no)?) {
+                break;
+            }
+        }
+        Ok(())
     }
 
     /// Visits the last `limit` inspections that have a conclusion, newest first. Exercises are visited but do not count

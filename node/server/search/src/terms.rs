@@ -1,12 +1,12 @@
-//! Converts inspections and queries to full-text terms. Every condition except the date is a term, so FTS5 can evaluate
-//! any combination by intersecting posting lists, newest first.
+//! Converts inspections and queries to full-text terms. Every condition except the date, the disposition and the tier is
+//! a term, so FTS5 can evaluate any combination by intersecting posting lists, newest first.
 
 use std::collections::BTreeSet;
 
 use portcullis_domain::id::TerminalId;
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::routing::{BillNo, Routing, VesselCall, search_key};
-use portcullis_domain::search::{Disposition, Query, officers, threats};
+use portcullis_domain::search::{Query, officers, threats};
 
 use crate::images::has_image;
 
@@ -20,7 +20,7 @@ pub(crate) struct Terms {
     pub(crate) goods: String,
     /// All other searchable fields, as terms that start with a tag for the field. The container number and the vessels'
     /// names are split into trigrams. Finds and officers' names are split into words. There is one term for each
-    /// commodity code, origin, tier, disposition, terminal, examination, bill of lading, vessel id, voyage, direction,
+    /// commodity code, origin, terminal, examination, bill of lading, vessel id, voyage, direction,
     /// seal, reference and threat.
     pub(crate) codes: String,
 }
@@ -31,8 +31,6 @@ impl Terms {
         let mut codes = trigrams(case.equipment.as_str());
         codes.extend(items().map(|item| term(HS_CODE, &item.commodity_code)));
         codes.extend(items().map(|item| term(ORIGIN, &item.origin)));
-        codes.extend(case.proposed_tier().map(|tier| term(TIER, tier.as_str())));
-        codes.push(term(DISPOSITION, Disposition::of(case).as_str()));
         codes.extend(case.targeting.examination_has_finds().map(|_| EXAMINED.to_owned()));
         let is_reviewed = case.image_reviews.iter().any(|review| review.outcome.is_some());
         codes.extend(is_reviewed.then(|| REVIEWED.to_owned()));
@@ -77,8 +75,6 @@ impl Terms {
 const CONTAINER_TRIGRAM: &str = "0c";
 const HS_CODE: &str = "0h";
 const ORIGIN: &str = "0o";
-const TIER: &str = "0t";
-const DISPOSITION: &str = "0d";
 pub(crate) const EXAMINED: &str = "0e";
 pub(crate) const REVIEWED: &str = "1r";
 pub(crate) const IMAGED: &str = "1i";
@@ -200,7 +196,7 @@ pub(crate) fn expression_with_flag(flag: &str, query: &Query) -> String {
     all.join(" AND ")
 }
 
-/// Builds the FTS5 expression for `query`, or returns `None` if it filters only by date. User input appears only inside
+/// Builds the FTS5 expression for `query`, or returns `None` if none of its conditions is a term. User input appears only inside
 /// quoted strings.
 pub(crate) fn expression(query: &Query) -> Option<String> {
     let container = (!query.container.is_empty()).then(|| trigrams(&query.container).join(" "));
@@ -239,11 +235,6 @@ pub(crate) fn expression(query: &Query) -> Option<String> {
         match_any(container, ""),
         match_any(query.hs_codes.iter().map(|code| term(HS_CODE, code)), "*"),
         match_any(query.origins.iter().map(|origin| term(ORIGIN, origin)), ""),
-        match_any(query.tiers.iter().map(|tier| term(TIER, tier.as_str())), ""),
-        match_any(
-            query.dispositions.iter().map(|value| term(DISPOSITION, value.as_str())),
-            "",
-        ),
     ];
     let words = query.goods.iter().map(|word| {
         let phrase = segment_words(word);

@@ -3,7 +3,7 @@
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
-use portcullis_domain::codec;
+use portcullis_domain::codec::CodecError;
 use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::id::{Digest, EntryNo, InspectionNo};
 use portcullis_reports::facts::TrackedInspection;
@@ -11,7 +11,7 @@ use rusqlite::{Connection, OptionalExtension as _};
 
 use crate::error::Error;
 use crate::terms::Terms;
-use crate::{facts, images, record};
+use crate::{facts, images, record, status};
 
 /// The resolution of the table `hour`.
 pub(crate) const HOUR_MS: i64 = 3_600_000;
@@ -38,7 +38,11 @@ pub(crate) fn cursor(db: &Connection) -> Result<Option<Cursor>, Error> {
 }
 
 /// Applies entries and moves the cursor in one transaction. Entries up to the cursor are ignored.
-pub(crate) fn append(db: &mut Connection, entries: &[(u64, impl AsRef<[u8]>)]) -> Result<(), Error> {
+pub(crate) fn append(
+    db: &mut Connection,
+    entries: &[(u64, impl AsRef<[u8]>)],
+    decode: impl Fn(u64, &[u8]) -> Result<Leaf, CodecError>,
+) -> Result<(), Error> {
     let transaction = db.transaction()?;
     let applied = cursor(&transaction)?.map(|cursor| cursor.entry);
     let entries = &entries[entries.partition_point(|(entry, _)| Some(*entry) <= applied)..];
@@ -47,7 +51,7 @@ pub(crate) fn append(db: &mut Connection, entries: &[(u64, impl AsRef<[u8]>)]) -
     };
     let mut pending = WriteBuffer::default();
     for (entry, bytes) in entries {
-        let leaf = codec::from_bytes(bytes.as_ref()).map_err(|source| Error::Entry { entry: *entry, source })?;
+        let leaf = decode(*entry, bytes.as_ref()).map_err(|source| Error::Entry { entry: *entry, source })?;
         pending.bytes += bytes.as_ref().len();
         pending.apply(&transaction, EntryNo(*entry), leaf)?;
         if pending.bytes > FLUSH_THRESHOLD_BYTES {
@@ -118,8 +122,9 @@ impl WriteBuffer {
     }
 
     fn flush(self, db: &Connection) -> Result<(), Error> {
-        let mut replace_inspection =
-            db.prepare_cached("REPLACE INTO inspection (no, announced_ms, concluded, record) VALUES (?, ?, ?, ?)")?;
+        let mut replace_inspection = db.prepare_cached(
+            "REPLACE INTO inspection (no, announced_ms, concluded, status, record) VALUES (?, ?, ?, ?, ?)",
+        )?;
         let mut upsert_hour = db.prepare_cached(
             "INSERT INTO hour (hour, first, last) VALUES (?1, ?2, ?2) ON CONFLICT DO UPDATE SET last = ?2",
         )?;
@@ -128,7 +133,8 @@ impl WriteBuffer {
                 no.0.cast_signed(),
                 i64::try_from(case.announced_at.0).unwrap_or(i64::MAX),
             );
-            replace_inspection.execute((no, announced, case.conclusion.is_some(), record::encode(case)))?;
+            let is_concluded = case.conclusion.is_some();
+            replace_inspection.execute((no, announced, is_concluded, status::of(case), record::encode(case)))?;
             images::store(db, case, self.deleted.contains(&case.no))?;
             if indexed_terms.is_none() {
                 upsert_hour.execute((announced / HOUR_MS, no))?;

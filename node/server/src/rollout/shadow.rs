@@ -4,7 +4,7 @@
 use anyhow::Context as _;
 use portcullis_domain::codec;
 use portcullis_domain::command::ClusterCommand;
-use portcullis_domain::event::{Event, Leaf};
+use portcullis_domain::event::Event;
 use portcullis_domain::fusion::Reason;
 use portcullis_domain::id::{EntryNo, InspectionNo};
 use portcullis_domain::inspection::Inspection;
@@ -32,7 +32,7 @@ impl Consumer for Shadow<'_> {
         let mut concluded = Vec::new();
         for (entry, bytes) in batch {
             if let Event::Concluded { inspection, .. } | Event::Observed { inspection, .. } =
-                codec::from_bytes::<Leaf>(&bytes)?.event
+                self.0.consensus.leaf_cache().decode(entry, &bytes)?.event
             {
                 concluded.push((EntryNo(entry), inspection));
             }

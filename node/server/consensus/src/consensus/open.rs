@@ -120,10 +120,12 @@ pub(super) async fn open(settings: Settings, connector: Connector) -> Result<Con
         raft: raft.clone(),
         replica: Arc::clone(&replica),
     };
+    let leaf_cache = crate::LeafCache::default();
     let index = Arc::new(Index::new(
         data_folder.sled_dir(),
         Arc::clone(&settings.open_store),
         Arc::clone(&settings.disk),
+        leaf_cache.clone(),
     ));
     let readings = ReadingStore::new(
         blobs,
@@ -148,7 +150,7 @@ pub(super) async fn open(settings: Settings, connector: Connector) -> Result<Con
             peers,
             fetcher,
             index,
-            leaf_cache: crate::LeafCache::default(),
+            leaf_cache,
             readings,
             leadership,
             voter_change: tokio::sync::Mutex::default(),

@@ -8,10 +8,10 @@ use std::collections::btree_map::Entry;
 use std::io;
 
 use bytes::Bytes;
-use portcullis_domain::codec;
-use portcullis_domain::event::{Event, Leaf};
+use portcullis_domain::event::Event;
 
 use crate::decision_log::bundle::BUNDLE_LEAVES;
+use crate::decision_log::leaf_cache::LeafCache;
 use crate::index::state_store::{
     INDEXED_COUNT_KEY, StateBatch, StateStore, container_prefix, inspection_key, numbered_key, time_prefix,
 };
@@ -62,10 +62,15 @@ struct OpenPostingList {
 }
 
 /// Builds the index writes for the entries that follow those in the store.
-pub(crate) fn build_batch(store: &dyn StateStore, entries: &[(u64, Bytes)]) -> io::Result<StateBatch> {
+pub(crate) fn build_batch(
+    store: &dyn StateStore,
+    entries: &[(u64, Bytes)],
+    leaf_cache: &LeafCache,
+) -> io::Result<StateBatch> {
     let (mut puts, mut lists) = (Vec::new(), BTreeMap::new());
     for (entry, leaf) in entries {
-        let leaf = codec::from_bytes::<Leaf>(leaf)
+        let leaf = leaf_cache
+            .decode(*entry, leaf)
             .map_err(|error| invalid(format!("entry {entry} of the decision log: {error}")))?;
         if entry.is_multiple_of(BUNDLE_LEAVES) {
             puts.push((numbered_key(time_prefix(leaf.at), *entry), Vec::new()));
@@ -159,7 +164,7 @@ mod tests {
                 })
                 .collect();
             let since = std::time::Instant::now();
-            let batch = build_batch(&store, &entries).unwrap();
+            let batch = build_batch(&store, &entries, &LeafCache::default()).unwrap();
             store.apply(batch).unwrap();
             store.flush().unwrap();
             indexing_time += since.elapsed();

@@ -31,6 +31,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::catch_up::entries::read_entries;
 use crate::catch_up::fetch::Fetcher;
+use crate::decision_log::leaf_cache::LeafCache;
 use crate::decision_log::load::LogLoad;
 use crate::errors::ReadError;
 use crate::index::sled_store::{SledStore, mark_damaged, move_aside};
@@ -87,6 +88,7 @@ pub(crate) struct Index {
     open_store: StoreOpener,
     /// Only measures free space, because the store does its own I/O.
     disk: Arc<dyn Disk>,
+    leaf_cache: LeafCache,
     store: Mutex<Option<Arc<dyn StateStore>>>,
     /// Number of indexed entries, or `None` while the store is being opened.
     indexed: watch::Sender<Option<u64>>,
@@ -101,11 +103,12 @@ struct Unflushed {
 }
 
 impl Index {
-    pub(crate) fn new(folder: PathBuf, open_store: StoreOpener, disk: Arc<dyn Disk>) -> Self {
+    pub(crate) fn new(folder: PathBuf, open_store: StoreOpener, disk: Arc<dyn Disk>, leaf_cache: LeafCache) -> Self {
         Index {
             folder,
             open_store,
             disk,
+            leaf_cache,
             store: Mutex::default(),
             indexed: watch::channel(None).0,
             query_waiting: Notify::new(),
@@ -356,8 +359,9 @@ impl Index {
         let Some(store) = self.store() else {
             return Ok(None);
         };
+        let leaf_cache = self.leaf_cache.clone();
         let writing = move || {
-            let mut batch = by_inspection::build_batch(&*store, &entries)?;
+            let mut batch = by_inspection::build_batch(&*store, &entries, &leaf_cache)?;
             batch.checkpoint = checkpoint;
             store.apply(batch)
         };

@@ -6,12 +6,13 @@ mod references;
 
 use std::path::Path;
 
-use portcullis_domain::codec;
+use portcullis_domain::codec::{self, CodecError};
 use portcullis_domain::event::{Actor, Amendment, Event, Leaf};
 use portcullis_domain::examination::{Examination, Method};
 use portcullis_domain::id::{ClusterId, CommandNo, EntryNo, InspectionNo, Principal, RequestId, SourceId, Timestamp};
 use portcullis_domain::inspection::{Inspection, Ruling};
 use portcullis_domain::manifest::{Announcement, GoodsItem, Manifest};
+use portcullis_domain::policy::Tier;
 use portcullis_domain::rebuilding::rebuild;
 use portcullis_domain::report::{Report, ReportKind};
 use portcullis_domain::routing::{Bill, Direction, Routing, VesselCall};
@@ -26,6 +27,10 @@ const HOUR_MS: u64 = 3_600_000;
 
 #[derive(Default)]
 struct Log(Vec<Leaf>);
+
+fn decode(_: u64, bytes: &[u8]) -> Result<Leaf, CodecError> {
+    codec::from_bytes(bytes)
+}
 
 fn manifest(code: &str, description: &str, origin: &str) -> Manifest {
     let item = GoodsItem {
@@ -101,7 +106,7 @@ impl Log {
         assert_eq!(index.open().unwrap(), None);
         self.entries()
             .chunks(batch_size)
-            .for_each(|entries| index.append(entries).unwrap());
+            .for_each(|entries| index.append(entries, decode).unwrap());
         index
     }
 }
@@ -163,6 +168,16 @@ fn sample_log() -> Log {
     log
 }
 
+fn simulated_log(scenario: Scenario) -> Log {
+    let mut log = Log::default();
+    write_log(scenario, ClusterId([1; 16]), &mut |bytes| {
+        log.0.push(codec::from_bytes(&bytes)?);
+        Ok(())
+    })
+    .unwrap();
+    log
+}
+
 /// Collects all results of `query`, in pages of seven.
 fn search_all(index: &Index, query: &Query) -> Result<Vec<Inspection>, Error> {
     let (mut query, mut all) = (query.clone(), Vec::new());
@@ -194,6 +209,7 @@ fn matches(query: &Query, case: &Inspection) -> bool {
         && query.since.is_none_or(|since| case.announced_at >= since)
         && query.until.is_none_or(|until| case.announced_at < until)
         && (query.dispositions.is_empty() || query.dispositions.contains(&Disposition::of(case)))
+        && (query.tiers.is_empty() || case.proposed_tier().is_some_and(|tier| query.tiers.contains(&tier)))
 }
 
 #[test]
@@ -236,6 +252,78 @@ fn random_searches_match_in_memory_filter_for_any_batch_size() {
 }
 
 #[test]
+fn tiers_and_dispositions_combine_with_each_other_and_with_terms() {
+    let log = simulated_log(Scenario {
+        containers: 400,
+        ..Scenario::month(1)
+    });
+    let directory = tempfile::tempdir().unwrap();
+    let index = log.build_index(directory.path(), 5);
+    let all = search_all(&index, &Query::default()).unwrap();
+    let origin = all[0].manifest.goods[0].origin.to_string();
+    let mut distinct_counts = std::collections::BTreeSet::new();
+    for tiers in [&[][..], &[Tier::Release], &[Tier::Review], &[Tier::Review, Tier::Exam]] {
+        for dispositions in [
+            &[][..],
+            &[Disposition::Released],
+            &[Disposition::Seized, Disposition::Held],
+        ] {
+            for origins in [vec![], vec![origin.clone()]] {
+                let query = Query {
+                    tiers: tiers.to_vec(),
+                    dispositions: dispositions.to_vec(),
+                    origins,
+                    ..Query::default()
+                };
+                let expected: Vec<_> = all.iter().filter(|case| matches(&query, case)).cloned().collect();
+                assert_eq!(search_all(&index, &query).unwrap(), expected, "{query:?}");
+                distinct_counts.insert(expected.len());
+            }
+        }
+    }
+    assert!(distinct_counts.len() > 8, "{distinct_counts:?}");
+}
+
+#[test]
+fn a_ruling_rewrites_no_terms_and_an_index_of_an_older_format_is_rebuilt() {
+    let (mut log, directory) = (Log::default(), tempfile::tempdir().unwrap());
+    let inspection = log.announce(0, "ABCU1", manifest("09", "coffee", "BR"));
+    drop(log.build_index(directory.path(), 1));
+    let open_file = || rusqlite::Connection::open(directory.path().join("inspections.sqlite")).unwrap();
+    let stored_terms = || -> String {
+        let select = "SELECT group_concat(id || hex(block)) FROM terms_data";
+        open_file().query_row(select, [], |row| row.get(0)).unwrap()
+    };
+    let before = stored_terms();
+    let ruling = Event::Adjudicated {
+        inspection,
+        equipment: "ABCU1".parse().unwrap(),
+        ruling: Ruling::Seize,
+        reason: "seen".to_owned(),
+    };
+    log.push(1, ruling);
+    let index = Index::new(directory.path());
+    index.open().unwrap();
+    index.append(&log.entries(), decode).unwrap();
+    let seized = Query {
+        goods: vec!["coffee".to_owned()],
+        dispositions: vec![Disposition::Seized],
+        ..Query::default()
+    };
+    assert_eq!(search_all(&index, &seized).unwrap().len(), 1);
+    drop(index);
+    assert_eq!(stored_terms(), before);
+
+    open_file().pragma_update(None, "user_version", 15).unwrap();
+    assert_eq!(
+        search_all(&log.build_index(directory.path(), 9), &seized)
+            .unwrap()
+            .len(),
+        1
+    );
+}
+
+#[test]
 fn goods_search_handles_case_and_scripts_and_escapes_query_syntax() {
     let (mut log, directory) = (Log::default(), tempfile::tempdir().unwrap());
     for description in [
@@ -261,7 +349,7 @@ fn goods_search_handles_case_and_scripts_and_escapes_query_syntax() {
         ("se", &[]),
         ("0cabc", &[5]),
         ("x\" OR \"cafe", &[]),
-        ("codes:0dpending", &[]),
+        ("codes:0cabc OR", &[]),
         ("(used\0*", &[4]),
     ];
     for (word, expected) in cases {
@@ -383,16 +471,19 @@ fn index_resumes_from_cursor_and_rolls_back_failed_batch() {
     let entries = log.entries();
     let index = Index::new(directory.path());
     index.open().unwrap();
-    index.append(&entries[..100]).unwrap();
+    index.append(&entries[..100], decode).unwrap();
     let before = search_all(&index, &Query::default()).unwrap();
     let mut corrupt = entries[100..150].to_vec();
     corrupt[49].1.pop();
-    assert!(matches!(index.append(&corrupt), Err(Error::Entry { entry: 149, .. })));
+    assert!(matches!(
+        index.append(&corrupt, decode),
+        Err(Error::Entry { entry: 149, .. })
+    ));
     assert_eq!(search_all(&index, &Query::default()).unwrap(), before);
     drop(index);
     let index = Index::new(directory.path());
     assert_eq!(index.open().unwrap().unwrap().entry, 99);
-    index.append(&entries[90..]).unwrap();
+    index.append(&entries[90..], decode).unwrap();
     assert_eq!(search_all(&index, &Query::default()).unwrap(), log.inspections());
 }
 
@@ -432,7 +523,7 @@ fn a_deleted_or_damaged_index_is_rebuilt_to_the_same_rows() {
             assert!(matches!(search_all(&index, &Query::default()), Err(Error::Damaged(_))));
             assert_eq!(index.open().unwrap(), None);
         }
-        index.append(&log.entries()).unwrap();
+        index.append(&log.entries(), decode).unwrap();
         assert_eq!(search_all(&index, &Query::default()).unwrap(), log.inspections());
     }
 }
@@ -487,17 +578,11 @@ fn report_data_is_independent_of_batch_size() {
         containers: 400,
         ..Scenario::month(1)
     };
-    let mut simulated = Log::default();
-    write_log(month, ClusterId([1; 16]), &mut |bytes| {
-        simulated.0.push(codec::from_bytes(&bytes)?);
-        Ok(())
-    })
-    .unwrap();
     let overlapping = Period {
         from: Timestamp(HOUR_MS / 2),
         until: Timestamp(9 * HOUR_MS + 1),
     };
-    for (log, period) in [(simulated, month.period), (sample_log(), overlapping)] {
+    for (log, period) in [(simulated_log(month), month.period), (sample_log(), overlapping)] {
         let read_all = |source: &dyn Source| {
             let (mut rows, mut events) = (Vec::new(), Vec::new());
             source.inspections(period, &mut |facts| rows.push(facts.clone()))?;
