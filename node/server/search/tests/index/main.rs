@@ -285,7 +285,7 @@ fn tiers_and_dispositions_combine_with_each_other_and_with_terms() {
 }
 
 #[test]
-fn a_ruling_rewrites_no_terms_and_an_index_of_an_older_format_is_rebuilt() {
+fn a_new_disposition_rewrites_no_terms_and_an_index_of_an_older_format_is_rebuilt() {
     let (mut log, directory) = (Log::default(), tempfile::tempdir().unwrap());
     let inspection = log.announce(0, "ABCU1", manifest("09", "coffee", "BR"));
     drop(log.build_index(directory.path(), 1));
@@ -295,28 +295,23 @@ fn a_ruling_rewrites_no_terms_and_an_index_of_an_older_format_is_rebuilt() {
         open_file().query_row(select, [], |row| row.get(0)).unwrap()
     };
     let before = stored_terms();
-    let ruling = Event::Adjudicated {
-        inspection,
-        equipment: "ABCU1".parse().unwrap(),
-        ruling: Ruling::Seize,
-        reason: "seen".to_owned(),
-    };
-    log.push(1, ruling);
+    let equipment = "ABCU1".parse().unwrap();
+    log.push(1, Event::Departed { inspection, equipment });
     let index = Index::new(directory.path());
     index.open().unwrap();
     index.append(&log.entries(), decode).unwrap();
-    let seized = Query {
+    let released = Query {
         goods: vec!["coffee".to_owned()],
-        dispositions: vec![Disposition::Seized],
+        dispositions: vec![Disposition::Released],
         ..Query::default()
     };
-    assert_eq!(search_all(&index, &seized).unwrap().len(), 1);
+    assert_eq!(search_all(&index, &released).unwrap().len(), 1);
     drop(index);
     assert_eq!(stored_terms(), before);
 
     open_file().pragma_update(None, "user_version", 15).unwrap();
     assert_eq!(
-        search_all(&log.build_index(directory.path(), 9), &seized)
+        search_all(&log.build_index(directory.path(), 9), &released)
             .unwrap()
             .len(),
         1
