@@ -1,5 +1,4 @@
-//! Simulates a port with a known ground truth, for testing the reports. Used by `portcullis evaluate reports` and
-//! `bench report`.
+//! Simulates a port with a known ground truth, for testing the reports. Used by `portcullis evaluate reports`.
 //!
 //! The results show that the estimators work under the simulation's assumptions. They are not evidence about a real
 //! port.
