@@ -56,7 +56,7 @@ pub(super) fn summary(frame: &Frame, lanes: &[pb::Lane]) -> Markup {
                             @if !node.up { span.late { (say!("does-not-answer")) } }
                             @else if !works { span.soon { (say!("board-unknown")) } }
                             @else if node.drained { span.soon { (say!("out-of-service")) } }
-                            @else if !node.not_ready.is_empty() { span.soon { (say!("lane-not-ready")) } }
+                            @else if !node.not_ready.is_empty() { span.soon { (say!("board-host-not-ready")) } }
                             @if works && status.drill.is_none() && may_kill(frame, node.id) { (kill_form(frame, node)) }
                             div.m {
                                 @if hosted.is_empty() { (say!("board-no-lanes")) }

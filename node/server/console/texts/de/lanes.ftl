@@ -13,6 +13,7 @@ board-no-checks = keine
 board-image-waived = Bild, auf Scan verzichtet
 board-checks-period = Nicht durchgeführte Prüfungen werden für die Container gezählt, die in den letzten 7 Tagen vorgemeldet wurden.
 board-checks-by-device = Bericht nach Gerät
+board-host-not-ready = Nicht bereit
 board-no-lanes = Keine Spuren
 board-lanes = { $count ->
     [one] Spur { $lanes }

@@ -12,6 +12,7 @@ board-no-checks = none
 board-image-waived = Image, scan waived
 board-checks-period = Checks not made are counted for the containers notified in the last 7 days.
 board-checks-by-device = Report by device
+board-host-not-ready = Not ready
 board-no-lanes = No lanes
 board-lanes = { $count ->
     [one] Lane { $lanes }

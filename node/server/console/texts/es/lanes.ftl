@@ -14,6 +14,7 @@ board-no-checks = ninguna
 board-image-waived = Imagen, escaneo dispensado
 board-checks-period = Las comprobaciones no realizadas se cuentan para los contenedores con aviso previo en los últimos 7 días.
 board-checks-by-device = Informe por dispositivo
+board-host-not-ready = No está listo
 board-no-lanes = Sin carriles
 board-lanes = { $count ->
     [one] Carril { $lanes }

@@ -14,6 +14,7 @@ board-no-checks = aucun
 board-image-waived = Image, dispense de scan
 board-checks-period = Les contrôles non effectués sont comptés pour les conteneurs préavisés au cours des 7 derniers jours.
 board-checks-by-device = Rapport par appareil
+board-host-not-ready = Pas prêt
 board-no-lanes = Aucune voie
 board-lanes = { $count ->
     [one] Voie { $lanes }
