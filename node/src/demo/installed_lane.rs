@@ -64,6 +64,10 @@ impl InstalledLane {
             visits: plan.visits().iter().filter(is_usable).cloned().collect(),
             port,
         };
+        // The gateways would submit an earlier demo's files again.
+        if lane.state_dir(X_RAY).is_dir() {
+            fs::remove_dir_all(&lane.folder)?;
+        }
         for (name, sensor) in DEVICES {
             fs::create_dir_all(lane.folder.join(name))?;
             fs::create_dir_all(lane.state_dir(name))?;

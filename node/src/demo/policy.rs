@@ -37,8 +37,8 @@ pub(super) fn for_interactive_demo(mut policy: Policy, endless: bool) -> anyhow:
     Ok(policy)
 }
 
-/// Requires the sensors that a port file names. As in its outlook, nothing is scanned twice. Drift is not watched,
-/// because the baseline was learned on lanes with every sensor.
+/// Requires the sensors that a port file names. Containers are scanned twice only if a lane is built for that. Drift is
+/// not watched, because the baseline was learned on lanes with every sensor.
 pub(super) fn for_port_file(policy: Policy, timetable: &PortTimetable) -> Policy {
     let required = timetable.required_sensors().map(|(modality, scope)| Requirement {
         modality,
@@ -46,10 +46,14 @@ pub(super) fn for_port_file(policy: Policy, timetable: &PortTimetable) -> Policy
         degraded_is_enough: true,
         otherwise: Tier::Review,
     });
+    let look_again = policy.look_again.filter(|rescan| {
+        let mut lanes = timetable.file.lanes.iter();
+        lanes.any(|lane| lane.sensors.contains(&rescan.with) && !lane.sensors.contains(&rescan.makes_up_for))
+    });
     Policy {
         name: "port-file".to_owned(),
         required: required.collect(),
-        look_again: None,
+        look_again,
         watch: None,
         ..policy
     }

@@ -31,13 +31,13 @@ impl DemoPort {
         }
         let mut file = args.file.as_deref().map_or_else(PortFile::demo, PortFile::load)?;
         file.first_day = (args.first_day).map_or(file.first_day, |day| day.day_from(file.first_day));
+        file.lanes.iter().try_for_each(check_sensors)?;
+        let timetable = PortTimetable::draw(file, args.seed).context("laying out the port's week")?;
         let mut lanes = SimulatedLanes::default();
-        for lane in &file.lanes {
-            check_sensors(lane)?;
+        for lane in timetable.equipped_lanes() {
             lanes.add(lane.terminal.as_str(), lane.id, &lane.sensors, lane.usual_pass_s)?;
         }
         let spare_lane = args.file.is_none().then(|| lanes.add_spare()).transpose()?;
-        let timetable = PortTimetable::draw(file, args.seed).context("laying out the port's week")?;
         Ok(Self {
             lanes,
             spare_lane,

@@ -44,7 +44,8 @@ use crate::simulated_port::{
     Nodes, SimulatedPort, Trucks, announce_all, follow_log, serve_test_numbers, start_devices, with_party_names,
 };
 
-const READY_TIMEOUT: Duration = Duration::from_secs(30);
+/// The nodes first index the history, which takes long on a busy machine.
+const READY_TIMEOUT: Duration = Duration::from_secs(120);
 /// How long the final report waits for recovered nodes to rejoin the cluster.
 const REJOIN_TIMEOUT: Duration = Duration::from_secs(15);
 /// With `--until-done`, the demo fails if no container is decided for this long.

@@ -4,10 +4,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use anyhow::Context;
 use futures::StreamExt as _;
-use portcullis_config::PortFile;
+use portcullis_client::call;
+use portcullis_config::{PortFile, PortLane};
 use portcullis_domain::calendar::{LaneCalendar, WeeklyHours};
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::{TerminalId, Timestamp};
@@ -31,7 +33,10 @@ const FEWEST_DAYS: u8 = 2;
 const QUARTER_HOUR_MS: u64 = 15 * 60_000;
 /// The cluster refuses closures that end much later.
 const CALENDAR_MS: u64 = 365 * 24 * 3_600_000;
-const ANNOUNCEMENTS_IN_FLIGHT: usize = 16;
+/// Concurrent announcements share commits, and the outlook is incomplete until the first day's are in.
+const ANNOUNCEMENTS_IN_FLIGHT: usize = 128;
+/// Long enough for all of them on a busy machine, where early retries would only add work.
+const ANNOUNCEMENT_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// One drawn week of a port file.
 pub(super) struct PortTimetable {
@@ -62,10 +67,10 @@ impl PortTimetable {
             midnight = timetable.period.start;
             lanes.extend(workload.lanes);
             let containers = workload.containers.into_iter().zip(calls);
-            arrivals.extend(containers.map(|(container, call)| Arrival {
+            arrivals.extend(containers.map(|(container, discharge)| Arrival {
                 terminal: workload.terminal.clone(),
                 container: container.waiting,
-                vessel: call.map(|(position, at)| vessel_call(&file, position, at)),
+                vessel: discharge.map(|(position, at)| vessel_call(&file, position, at)),
             }));
         }
         arrivals.sort_by_key(|arrival| arrival.container.ready_at);
@@ -98,6 +103,25 @@ impl PortTimetable {
         common
             .map(|sensor| (*sensor, Scope::Every))
             .chain(special.map(|(position, sensor)| (*sensor, Scope::Commodity(marker_code(position)))))
+    }
+
+    /// Returns the file's lanes. A policy holds for the whole port, and can require only what every terminal has. Where a
+    /// special sensor is missing, the slowest lane therefore gets it, although no container there needs it.
+    pub(super) fn equipped_lanes(&self) -> Vec<PortLane> {
+        let mut lanes = self.file.lanes.clone();
+        for terminal in &self.file.terminals {
+            let mut able = Vec::from_iter(lanes.iter_mut().filter(|lane| {
+                lane.terminal == terminal.id && terminal.sensors.iter().all(|need| lane.sensors.contains(need))
+            }));
+            for sensor in &self.special_sensors {
+                if !able.iter().any(|lane| lane.sensors.contains(sensor))
+                    && let Some(slowest) = able.iter_mut().max_by_key(|lane| lane.usual_pass_s)
+                {
+                    slowest.sensors.push(*sensor);
+                }
+            }
+        }
+        lanes
     }
 
     /// Returns the share of each terminal's call-ups to which no truck comes.
@@ -155,7 +179,11 @@ impl PortTimetable {
             let ready_at = timetable.starts_at.plus_millis(visit.ready_after_ms);
             let wait_ms = ready_at.millis_since(port.clock.now()).saturating_sub(OUTLOOK_MS);
             tokio::time::sleep(port.clock.rate.real_duration(wait_ms)).await;
-            announce(port, announcement(&visit, timetable.starts_at), visit.index as usize).await;
+            let (request, node) = (announcement(&visit, timetable.starts_at), visit.index as usize);
+            let first_try = call(&port.nodes.nth(node), &request, ANNOUNCEMENT_TIMEOUT).await;
+            if first_try.is_err() {
+                announce(port, request, node + 1).await;
+            }
         };
         futures::stream::iter(first.into_iter().chain(visits))
             .for_each_concurrent(ANNOUNCEMENTS_IN_FLIGHT, announce_in_time)
@@ -223,4 +251,46 @@ fn vessel_call(file: &PortFile, position: usize, arrives_at: Timestamp) -> Vesse
 fn format_local(file: &PortFile, at: Timestamp, format: &str) -> String {
     let at = jiff::Timestamp::from_millisecond(at.0 as i64).unwrap_or_default();
     file.time_zone.to_datetime(at).strftime(format).to_string()
+}
+
+#[cfg(test)]
+mod tests {
+    use portcullis_simulator::{PortOptions, PortPlan};
+
+    use super::*;
+
+    fn large_port() -> PortTimetable {
+        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../cluster-config/ports/large.toml");
+        PortTimetable::draw(PortFile::load(path.as_ref()).unwrap(), 7).unwrap()
+    }
+
+    #[test]
+    fn every_terminal_gets_the_sensor_that_only_one_needs() {
+        let lanes = large_port().equipped_lanes().into_iter();
+        let top_views = lanes.filter(|lane| lane.sensors.contains(&Modality::RadiographyAbove));
+        assert_eq!(Vec::from_iter(top_views.map(|lane| lane.id.0)), [3, 7]);
+    }
+
+    #[test]
+    fn announcements_carry_the_files_times_vessels_and_special_sensors() {
+        let timetable = large_port();
+        let required = Vec::from_iter(timetable.required_sensors());
+        let top_view = (Modality::RadiographyAbove, Scope::Commodity("999900".to_owned()));
+        assert_eq!(required, [(Modality::Radiography, Scope::Every), top_view]);
+        assert_eq!(timetable.local_time(timetable.starts_at), "Mon 06:00");
+
+        let plan = PortPlan::new(7, 1_000, PortOptions::for_terminal("elsewhere").unwrap());
+        let mut marked = 0;
+        for (arrival, load) in timetable.arrivals.iter().zip(plan.visits()) {
+            let sent = timetable.visit(arrival, load.clone());
+            let (sent, planned) = (sent.announcement_for_start(timetable.starts_at), &arrival.container);
+            assert_eq!((sent.ready_at, sent.due_at), (Some(planned.ready_at), planned.due_at));
+            assert_eq!((&sent.terminal, sent.priority), (&arrival.terminal, planned.priority));
+            assert_eq!(sent.manifest.routing.inbound, arrival.vessel);
+            let is_marked = (sent.manifest.goods.iter()).any(|item| item.commodity_code.as_str() == "999900");
+            assert_eq!(is_marked, planned.needs.contains(&Modality::RadiographyAbove));
+            marked += u32::from(is_marked);
+        }
+        assert!(marked > 0);
+    }
 }

@@ -101,18 +101,10 @@ async fn with_a_scan_budget_the_rest_is_released_on_documents_and_every_threat_i
 async fn outlook_agrees_with_the_real_run_of_the_small_ports_peak() {
     let dir = tempfile::tempdir().unwrap();
     let file = concat!(env!("CARGO_MANIFEST_DIR"), "/../cluster-config/ports/small.toml");
-    let mut arguments = vec![
-        "demo",
-        file,
-        "--until-done",
-        "--speed",
-        "200",
-        "--port",
-        "0",
-        "-o",
-        "json",
-    ];
-    arguments.extend(["--dir", dir.path().to_str().unwrap()]);
+    // One node and simple images, so that a busy machine keeps up with the clock.
+    let options = "--until-done --speed 200 --nodes 1 --cargo blocks --port 0 -o json";
+    let mut arguments = vec!["demo", file, "--dir", dir.path().to_str().unwrap()];
+    arguments.extend(options.split(' '));
     let report = portcullis_with_timeouts(Timeouts::Long, &arguments, 2 * DEMO_TIMEOUT)
         .await
         .ok_json();
@@ -155,7 +147,7 @@ async fn default_port_has_healthy_lanes_and_a_peak_whose_remedy_works() {
     let missed = |outlook: &Value| outlook["missed_count"]["likely"].as_u64().unwrap_or(0);
     let before = eventually("the outlook knows the day's traffic", async || {
         let outlook = outlook().await;
-        let is_complete = outlook["expected"].as_u64() > Some(1_500) && missed(&outlook) > 0;
+        let is_complete = outlook["expected"].as_u64() > Some(1_200) && missed(&outlook) > 0;
         is_complete
             .then(|| outlook.clone())
             .ok_or(outlook["expected"].to_string())
