@@ -1,13 +1,14 @@
 //! Assigns sequence numbers to an actor's commands, proposes them and retries them.
 //!
-//! Sequence numbers start at 1 in each placement epoch, that is, each time the actor is assigned to a node. Each
-//! command is proposed in its own task and retried under the same number until it has an outcome. The ledger
-//! deduplicates by that number, so retries are idempotent.
+//! Sequence numbers start at 1 in each placement epoch, that is, each time the actor is assigned to a node. The
+//! commands that an actor submits while it handles one signal are proposed together. Each is retried under the same
+//! number until it has an outcome. The ledger deduplicates by that number, so retries are idempotent.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::join_all;
 use portcullis_domain::backoff::Backoff;
 use portcullis_domain::command::{ActorBody, ActorCommand, CommandBody};
 use portcullis_domain::id::{CommandNo, Epoch, Sequence};
@@ -27,8 +28,10 @@ const RETRY_BACKOFF: Backoff = Backoff::new(Duration::from_millis(20), Duration:
 /// How long in-flight commands are still retried after their actor has stopped.
 const SHUTDOWN_GRACE: Duration = Duration::from_secs(5);
 
-/// Receives the final result of each command.
-pub(crate) type OutcomeCallback = Arc<dyn Fn(Sequence, Result<Outcome, PermanentFailure>) + Send + Sync>;
+/// The final result of a command.
+pub(crate) type Completion = (Sequence, Result<Outcome, PermanentFailure>);
+/// Receives the commands that have completed together.
+pub(crate) type OutcomeCallback = Arc<dyn Fn(Vec<Completion>) + Send + Sync>;
 
 /// A proposal failure that retrying cannot fix, such as an oversized command.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
@@ -61,6 +64,8 @@ pub(crate) struct CommandStream<T> {
     epoch: Epoch,
     next_sequence: u64,
     pending: BTreeMap<u64, PendingCommand<T>>,
+    /// The pending commands that wait for [`Self::flush`].
+    unsent: Vec<ActorCommand>,
     proposer: Arc<dyn Proposer>,
     on_outcome: OutcomeCallback,
     dropped: CancellationToken,
@@ -73,6 +78,7 @@ impl<T> CommandStream<T> {
             epoch,
             next_sequence: 1,
             pending: BTreeMap::new(),
+            unsent: Vec::new(),
             proposer,
             on_outcome,
             dropped: CancellationToken::new(),
@@ -91,9 +97,9 @@ impl<T> CommandStream<T> {
         self.pending.len() < IN_FLIGHT_MAX && span < IN_FLIGHT_MAX as u64
     }
 
-    /// Starts proposing a command. Returns `false` if the stream is at capacity; retry once a pending command has
-    /// completed.
-    pub(crate) fn submit(&mut self, body: ActorBody, tag: T, traceparent: &str) -> bool {
+    /// Queues a command for the next [`Self::flush`]. Returns `false` if the stream is at capacity; retry once a pending
+    /// command has completed.
+    pub(crate) fn submit(&mut self, body: ActorBody, tag: T) -> bool {
         if !self.has_capacity() {
             return false;
         }
@@ -101,21 +107,28 @@ impl<T> CommandStream<T> {
         self.next_sequence += 1;
         self.pending
             .insert(sequence.0, PendingCommand { tag, applied_as: None });
-        let command = ActorCommand {
+        self.unsent.push(ActorCommand {
             key: self.key.clone(),
             epoch: self.epoch,
             sequence,
             body,
-        };
+        });
+        true
+    }
+
+    /// Starts proposing the queued commands, in one task.
+    pub(crate) fn flush(&mut self, traceparent: &str) {
+        if self.unsent.is_empty() {
+            return;
+        }
         let task = propose_with_retries(
             Arc::clone(&self.proposer),
-            command,
+            std::mem::take(&mut self.unsent),
             traceparent.to_owned(),
             Arc::clone(&self.on_outcome),
             self.dropped.clone(),
         );
         tokio::spawn(task.in_current_span());
-        true
     }
 
     /// Records the outcome of a command.
@@ -153,44 +166,49 @@ impl<T> Drop for CommandStream<T> {
     }
 }
 
-/// Proposes a command until it has an outcome, fails permanently, or the proposer stops.
+/// Proposes commands until each has an outcome or fails permanently, or the proposer stops.
 ///
 /// Retries continue for [`SHUTDOWN_GRACE`] after the actor has stopped. If the actor was replaced, the ledger refuses
 /// the command because of its outdated epoch, and records the refusal. After a graceful shutdown, the command still
 /// takes effect.
 async fn propose_with_retries(
     proposer: Arc<dyn Proposer>,
-    command: ActorCommand,
+    mut commands: Vec<ActorCommand>,
     traceparent: String,
     on_outcome: OutcomeCallback,
     dropped: CancellationToken,
 ) {
-    let sequence = command.sequence;
     let mut backoff = RETRY_BACKOFF;
     let mut deadline: Option<Instant> = None;
+    let bodies = commands.iter().cloned().map(CommandBody::Actor).collect();
+    let mut results = proposer.propose_all(bodies, traceparent.clone()).await;
     loop {
-        let result = proposer
-            .propose(CommandBody::Actor(command.clone()), traceparent.clone())
-            .await;
-        let delay = match result {
-            Ok(outcome) => return on_outcome(sequence, Ok(outcome)),
-            Err(ProposeError::Stopped) => return,
-            Err(ProposeError::NotApplied { reason, retry_after }) if retry_after.is_zero() => {
-                return on_outcome(sequence, Err(PermanentFailure(reason)));
-            }
-            Err(error) => {
-                debug!(%sequence, %error, "command has no outcome yet");
-                // `mutant!` marks a deliberate bug that runs only in mutation tests.
-                portcullis_domain::mutant!(RetriesStop, return);
-                let backoff_delay = backoff.next_delay();
-                match error {
-                    ProposeError::NotApplied { retry_after, .. } => {
-                        retry_after.max(backoff_delay).min(RETRY_BACKOFF.max())
+        let (mut completed, mut requested_delay) = (Vec::new(), Duration::ZERO);
+        for (command, result) in std::mem::take(&mut commands).into_iter().zip(results) {
+            match result {
+                Ok(outcome) => completed.push((command.sequence, Ok(outcome))),
+                Err(ProposeError::Stopped) => {}
+                Err(ProposeError::NotApplied { reason, retry_after }) if retry_after.is_zero() => {
+                    completed.push((command.sequence, Err(PermanentFailure(reason))));
+                }
+                Err(error) => {
+                    debug!(sequence = %command.sequence, %error, "command has no outcome yet");
+                    if let ProposeError::NotApplied { retry_after, .. } = error {
+                        requested_delay = requested_delay.max(retry_after);
                     }
-                    _ => backoff_delay,
+                    commands.push(command);
                 }
             }
-        };
+        }
+        if !completed.is_empty() {
+            on_outcome(completed);
+        }
+        if commands.is_empty() {
+            return;
+        }
+        // `mutant!` marks a deliberate bug that runs only in mutation tests.
+        portcullis_domain::mutant!(RetriesStop, return);
+        let delay = requested_delay.max(backoff.next_delay()).min(RETRY_BACKOFF.max());
         if deadline.is_none() {
             tokio::select! {
                 () = tokio::time::sleep(delay) => {}
@@ -202,6 +220,10 @@ async fn propose_with_retries(
         if deadline.is_some_and(|deadline| Instant::now() >= deadline) {
             return;
         }
+        // Retry separately, because a queue with too little room for all commands refuses them all.
+        let bodies = commands.iter().cloned().map(CommandBody::Actor);
+        let retries = Vec::from_iter(bodies.map(|body| proposer.propose(body, traceparent.clone())));
+        results = join_all(retries).await;
     }
 }
 
@@ -246,7 +268,7 @@ mod tests {
         })
     }
 
-    type Outcomes = Arc<Mutex<Vec<(Sequence, Result<Outcome, PermanentFailure>)>>>;
+    type Outcomes = Arc<Mutex<Vec<Vec<Completion>>>>;
 
     fn stream(
         respond: fn(usize) -> Result<Outcome, ProposeError>,
@@ -257,8 +279,7 @@ mod tests {
         });
         let outcomes = Outcomes::default();
         let sink = Arc::clone(&outcomes);
-        let on_outcome: OutcomeCallback =
-            Arc::new(move |sequence, outcome| sink.lock().unwrap().push((sequence, outcome)));
+        let on_outcome: OutcomeCallback = Arc::new(move |completed| sink.lock().unwrap().push(completed));
         let stream = CommandStream::new(ActorKey::Fusion(0), Epoch(5), proposer.clone(), on_outcome);
         (stream, proposer, outcomes)
     }
@@ -278,10 +299,25 @@ mod tests {
                 Ok(applied(9))
             }
         });
-        assert!(stream.submit(body(), 1, ""));
+        assert!(stream.submit(body(), 1));
+        stream.flush("");
         tokio::time::sleep(Duration::from_secs(5)).await;
         assert_eq!(*proposer.proposed.lock().unwrap(), [1, 1, 1, 1]);
-        assert_eq!(*outcomes.lock().unwrap(), [(Sequence(1), Ok(applied(9)))]);
+        assert_eq!(*outcomes.lock().unwrap(), [[(Sequence(1), Ok(applied(9)))]]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn commands_complete_together_and_only_those_without_an_outcome_are_retried() {
+        let (mut stream, proposer, outcomes) = stream(|count| match count {
+            2 => Err(ProposeError::Unknown),
+            _ => Ok(applied(9)),
+        });
+        assert!((1..=3).all(|tag| stream.submit(body(), tag)));
+        stream.flush("");
+        tokio::time::sleep(Duration::from_secs(5)).await;
+        assert_eq!(*proposer.proposed.lock().unwrap(), [1, 2, 3, 2]);
+        let done = |sequence| (Sequence(sequence), Ok(applied(9)));
+        assert_eq!(*outcomes.lock().unwrap(), [vec![done(1), done(3)], vec![done(2)]]);
     }
 
     #[tokio::test(start_paused = true)]
@@ -292,17 +328,18 @@ mod tests {
                 retry_after: Duration::ZERO,
             })
         });
-        stream.submit(body(), 1, "");
+        stream.submit(body(), 1);
+        stream.flush("");
         tokio::time::sleep(Duration::from_secs(5)).await;
         assert_eq!(*proposer.proposed.lock().unwrap(), [1]);
         let failure = Err(PermanentFailure("too large".to_owned()));
-        assert_eq!(*outcomes.lock().unwrap(), [(Sequence(1), failure)]);
+        assert_eq!(*outcomes.lock().unwrap(), [[(Sequence(1), failure)]]);
     }
 
     #[tokio::test(start_paused = true)]
     async fn in_flight_commands_are_limited_to_the_deduplication_window() {
         let (mut stream, ..) = stream(|_| Err(ProposeError::Unknown));
-        let accepted = (0..100).filter(|tag| stream.submit(body(), *tag, "")).count();
+        let accepted = (0..100).filter(|tag| stream.submit(body(), *tag)).count();
         assert_eq!(accepted, IN_FLIGHT_MAX);
         // Outcomes of later commands free no capacity while the first command is in flight.
         for sequence in 2..=64 {
@@ -321,7 +358,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn applied_command_stays_pending_until_the_replica_has_it() {
         let (mut stream, ..) = stream(|_| Ok(applied(7)));
-        stream.submit(body(), 42, "");
+        stream.submit(body(), 42);
         stream.resolve(Sequence(1), applied(7));
         stream.prune_applied(CommandNo(6));
         assert_eq!(stream.pending().copied().collect::<Vec<_>>(), [42]);
@@ -332,7 +369,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn refusal_returns_the_tag() {
         let (mut stream, ..) = stream(|_| Err(ProposeError::Stopped));
-        stream.submit(body(), 42, "");
+        stream.submit(body(), 42);
         let refusal = Refusal::new(RefusalReason::WrongStage, "inspection", "gone");
         let resolution = stream.resolve(Sequence(1), Outcome::Refused(refusal));
         assert!(matches!(resolution, Resolution::Refused(42, _)));
@@ -341,7 +378,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn retries_end_after_the_shutdown_grace_period() {
         let (mut stream, proposer, _) = stream(|_| Err(ProposeError::Unknown));
-        stream.submit(body(), 1, "");
+        stream.submit(body(), 1);
+        stream.flush("");
         tokio::time::sleep(Duration::from_millis(1)).await;
         drop(stream);
         tokio::time::sleep(SHUTDOWN_GRACE * 2).await;

@@ -9,17 +9,17 @@ use std::marker::PhantomData;
 use std::sync::Arc;
 
 use portcullis_domain::command::ActorBody;
-use portcullis_domain::id::{DeviceId, Epoch, InspectionNo, LaneId, Sequence, Timestamp};
+use portcullis_domain::id::{DeviceId, Epoch, InspectionNo, LaneId, Timestamp};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::message::Message;
-use portcullis_domain::outcome::{Outcome, Refusal, RefusalReason};
+use portcullis_domain::outcome::{Refusal, RefusalReason};
 use portcullis_domain::placement::ActorKey;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::task::JoinSet;
 use tracing::{debug, error, info_span, trace};
 
 use crate::block_in_place::block_in_place;
-use crate::command_stream::{CommandStream, PermanentFailure, Resolution};
+use crate::command_stream::{CommandStream, Completion, Resolution};
 use crate::config::HostConfig;
 use crate::mailbox::{BoundedRef, MailboxItem, MailboxPermits};
 use crate::services::HostServices;
@@ -30,8 +30,8 @@ use crate::wake_flag::WakeFlag;
 pub(crate) enum Signal<M> {
     /// The ledger changed or a timer ticked.
     Wake,
-    /// One of the actor's commands has an outcome or has failed permanently.
-    CommandCompleted(Sequence, Result<Outcome, PermanentFailure>),
+    /// Some of the actor's commands have an outcome or have failed permanently.
+    CommandsCompleted(Vec<Completion>),
     /// A message from another actor, a device or a background task.
     Message(M),
 }
@@ -113,9 +113,14 @@ impl<B: ActorBehaviour> ActorContext<B> {
         self.router.report_absent_devices(lane, devices);
     }
 
-    /// Submits a command to the ledger. Returns `false`, without submitting, if too many are in flight.
+    /// Submits a command, which is proposed when the handler returns. Returns `false`, without submitting, if too many
+    /// are in flight.
     pub(crate) fn submit(&mut self, body: ActorBody, tag: B::CommandTag) -> bool {
-        self.commands.submit(body, tag, &self.traceparent)
+        self.commands.submit(body, tag)
+    }
+
+    fn flush_commands(&mut self) {
+        self.commands.flush(&self.traceparent);
     }
 
     /// Sends a message to a local or remote actor. Delivery is at most once.
@@ -179,7 +184,7 @@ impl<B: ActorBehaviour> RunnerState<B> {
             return Ok(());
         };
         behaviour.context().traceparent = traceparent;
-        match signal {
+        let result = match signal {
             Signal::Wake => {
                 let changed = self.wake_flag.take();
                 prune_applied_commands(behaviour);
@@ -189,39 +194,50 @@ impl<B: ActorBehaviour> RunnerState<B> {
                 prune_applied_commands(behaviour);
                 behaviour.on_message(message)
             }
-            Signal::CommandCompleted(sequence, outcome) => {
-                let outcome = match outcome {
-                    Ok(outcome) => outcome,
-                    Err(failure) => {
-                        error!(%sequence, why = %failure, "command abandoned, restarting the actor");
-                        return Err(ExitReason::Stale(failure.to_string()));
-                    }
-                };
-                let resolution = behaviour.context().commands.resolve(sequence, outcome);
-                prune_applied_commands(behaviour);
-                match resolution {
-                    Resolution::Applied => behaviour.on_wake(BTreeSet::new()),
-                    Resolution::Refused(_, refusal) if refusal.reason == RefusalReason::Fenced => {
-                        Err(ExitReason::Fenced)
-                    }
-                    Resolution::Refused(_, refusal) if refusal.reason == RefusalReason::SequenceTooOld => {
-                        Err(ExitReason::Stale(refusal.to_string()))
-                    }
-                    Resolution::Refused(tag, refusal) => {
-                        debug!(%refusal, "command refused");
-                        behaviour.on_refusal(tag, refusal)
-                    }
-                    Resolution::NotPending => Ok(()),
-                }
+            Signal::CommandsCompleted(completed) => handle_completions(behaviour, completed),
+        };
+        behaviour.context().flush_commands();
+        result
+    }
+}
+
+/// Passes each refusal to the behaviour, then wakes it once if any command was applied.
+fn handle_completions<B: ActorBehaviour>(behaviour: &mut B, completed: Vec<Completion>) -> Result<(), ExitReason> {
+    let mut is_any_applied = false;
+    for (sequence, outcome) in completed {
+        let outcome = outcome.map_err(|failure| {
+            error!(%sequence, why = %failure, "command abandoned, restarting the actor");
+            ExitReason::Stale(failure.to_string())
+        })?;
+        match behaviour.context().commands.resolve(sequence, outcome) {
+            Resolution::Applied => is_any_applied = true,
+            Resolution::Refused(_, refusal) if refusal.reason == RefusalReason::Fenced => {
+                return Err(ExitReason::Fenced);
             }
+            Resolution::Refused(_, refusal) if refusal.reason == RefusalReason::SequenceTooOld => {
+                return Err(ExitReason::Stale(refusal.to_string()));
+            }
+            Resolution::Refused(tag, refusal) => {
+                debug!(%refusal, "command refused");
+                prune_applied_commands(behaviour);
+                behaviour.on_refusal(tag, refusal)?;
+            }
+            Resolution::NotPending => {}
         }
     }
+    if !is_any_applied {
+        return Ok(());
+    }
+    prune_applied_commands(behaviour);
+    behaviour.on_wake(BTreeSet::new())
 }
 
 /// Stops tracking the commands that the local replica has applied.
 fn prune_applied_commands<B: ActorBehaviour>(behaviour: &mut B) {
-    let last_applied = behaviour.context().ledger().last_command_no();
-    behaviour.context().commands.prune_applied(last_applied);
+    let ActorContext { services, commands, .. } = behaviour.context();
+    services
+        .ledger
+        .peek(&mut |ledger| commands.prune_applied(ledger.last_command_no()));
 }
 
 impl<B: ActorBehaviour> Actor for ActorRunner<B> {
@@ -236,9 +252,9 @@ impl<B: ActorBehaviour> Actor for ActorRunner<B> {
     ) -> Result<Self::State, ActorProcessingErr> {
         let self_ref = BoundedRef::new(myself, args.permits);
         let outcome_target = self_ref.clone();
-        let on_outcome = Arc::new(move |sequence, outcome| {
+        let on_outcome = Arc::new(move |completed| {
             // If the actor has stopped, its successor reads the outcome from the ledger.
-            let _ = outcome_target.send_without_permit(Signal::CommandCompleted(sequence, outcome));
+            let _ = outcome_target.send_without_permit(Signal::CommandsCompleted(completed));
         });
         let commands = CommandStream::new(
             args.key.clone(),
@@ -291,6 +307,7 @@ impl<B: ActorBehaviour> Actor for ActorRunner<B> {
     async fn post_stop(&self, _: ActorRef<Self::Msg>, state: &mut Self::State) -> Result<(), ActorProcessingErr> {
         if let Some(behaviour) = &mut state.behaviour {
             behaviour.on_stop();
+            behaviour.context().flush_commands();
         }
         debug!(key = %state.key, epoch = state.epoch.0, "actor stopped");
         Ok(())

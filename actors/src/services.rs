@@ -45,6 +45,15 @@ pub enum ProposeError {
 pub trait Proposer: Send + Sync + 'static {
     /// Proposes a command and waits for the ledger's outcome. Implementations must enforce a timeout.
     fn propose(&self, body: CommandBody, traceparent: String) -> BoxFuture<'_, Result<Outcome, ProposeError>>;
+    /// Proposes commands together, and returns one result for each, in order.
+    fn propose_all(
+        &self,
+        bodies: Vec<CommandBody>,
+        traceparent: String,
+    ) -> BoxFuture<'_, Vec<Result<Outcome, ProposeError>>> {
+        let proposals = bodies.into_iter().map(|body| self.propose(body, traceparent.clone()));
+        Box::pin(futures::future::join_all(proposals))
+    }
 }
 
 /// Read access to the local replica of the ledger.

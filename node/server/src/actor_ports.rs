@@ -29,21 +29,36 @@ pub fn command_without_timestamp(body: CommandBody, traceparent: String) -> Comm
 impl Proposer for ConsensusAdapter {
     fn propose(&self, body: CommandBody, traceparent: String) -> BoxFuture<'_, Result<Outcome, ProposeError>> {
         Box::pin(async move {
-            let results = self.0.propose(vec![command_without_timestamp(body, traceparent)]).await;
-            match results.into_iter().next() {
-                Some(Ok(outcome)) => Ok(outcome),
-                Some(Err(portcullis_consensus::ProposeError::NotApplied {
-                    reason,
-                    detail,
-                    retry_after,
-                })) => Err(ProposeError::NotApplied {
-                    reason: format!("{}: {detail}", reason.as_str()),
-                    retry_after,
-                }),
-                Some(Err(portcullis_consensus::ProposeError::Stopped { .. })) => Err(ProposeError::Stopped),
-                Some(Err(portcullis_consensus::ProposeError::Unknown { .. })) | None => Err(ProposeError::Unknown),
-            }
+            let mut results = self.propose_all(vec![body], traceparent).await;
+            results.pop().unwrap_or(Err(ProposeError::Unknown))
         })
+    }
+
+    fn propose_all(
+        &self,
+        bodies: Vec<CommandBody>,
+        traceparent: String,
+    ) -> BoxFuture<'_, Vec<Result<Outcome, ProposeError>>> {
+        let commands = bodies
+            .into_iter()
+            .map(|body| command_without_timestamp(body, traceparent.clone()));
+        let results = self.0.propose(commands.collect());
+        Box::pin(async move { Vec::from_iter(results.await.into_iter().map(|result| result.map_err(actor_error))) })
+    }
+}
+
+fn actor_error(error: portcullis_consensus::ProposeError) -> ProposeError {
+    match error {
+        portcullis_consensus::ProposeError::NotApplied {
+            reason,
+            detail,
+            retry_after,
+        } => ProposeError::NotApplied {
+            reason: format!("{}: {detail}", reason.as_str()),
+            retry_after,
+        },
+        portcullis_consensus::ProposeError::Stopped { .. } => ProposeError::Stopped,
+        portcullis_consensus::ProposeError::Unknown { .. } => ProposeError::Unknown,
     }
 }
 
