@@ -317,6 +317,29 @@ async fn only_a_listed_collector_raises_an_alarm_right_after_a_restart() {
     );
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: screening"]
+async fn a_screened_container_raises_an_alarm_only_if_its_exit_report_has_a_listed_seal() {
+    let port = selective_port().await;
+    import(&port, "Name,Seal\nDorvath Metals,\n,TIP777001\n", &[])
+        .await
+        .ok_json();
+    for container in [EARLIER, LATER] {
+        announce_with_importer(&port, container, "Honest Cocoa BV").await;
+        wait_for_stage(&port, container, "released").await;
+    }
+    port.run_as(TERMINAL, &["inspection", "exit", EARLIER]).await.ok_json();
+    let gate_out = format!("BGM+36+G1+9'EQD+CN+{LATER}+45G1++3+5'SEL+TIP777001'");
+    send_edifact(&port, "CODECO", &gate_out).await;
+    wait_for_stage(&port, LATER, "departed").await;
+    wait_for_alarm_state(&port, &format!("late:{LATER}"), true).await;
+    let alarms = port.run_as(BEN, &["alarm", "ls"]).await.stdout;
+    assert!(
+        alarms.contains("before its hit") && !alarms.contains(EARLIER),
+        "{alarms}"
+    );
+}
+
 async fn import(port: &TestSeaport, csv: &str, options: &[&str]) -> CommandOutput {
     let file = port.path("local.csv");
     std::fs::write(&file, csv).unwrap();

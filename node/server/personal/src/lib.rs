@@ -13,6 +13,7 @@ mod cells;
 mod documents;
 mod error;
 mod files;
+mod history;
 mod key;
 mod mentions;
 mod name;
@@ -25,6 +26,7 @@ mod traders;
 
 pub use error::Error;
 pub use files::{BackupParts, DIRECTORY};
+pub use history::PartyHistory;
 pub use name::{normalize, redact, to_nfc};
 pub use queries::{Cutoffs, HitStatus, LinkedRecord, Trader, Visit};
 pub use record::{CONTENT_MAX, Kind, Lookup, Record, SALT_BYTES};

@@ -5,10 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use portcullis_domain::id::{Digest, InspectionNo, Timestamp};
 use portcullis_domain::manifest::PartyRole;
 use portcullis_domain::selection::TraderHistory;
+use rusqlite::types::ValueRef::{Blob, Integer};
 use rusqlite::{Params, Row, params};
 
+use crate::cells::SMALL_CELL_MAX_BYTES;
 use crate::error::Error;
 use crate::name::mentions;
+use crate::postings::ID_PREFIX_BYTES;
 use crate::record::{Kind, Record};
 use crate::statements::Statements;
 use crate::store::{Store, read, saturating_i64};
@@ -128,44 +131,25 @@ fn load_links(
 }
 
 impl Store {
-    /// Returns the history of the trader in the record `party`, as it was before that record's inspection.
-    ///
-    /// The history is computed by subtracting that inspection and later ones from the trader's current totals. To bound
-    /// the cost, at most 256 are subtracted, because a vessel may bring thousands of one trader's containers at once.
-    pub fn history(&self, party: Digest) -> Result<TraderHistory, Error> {
-        let sql = &mut self.statements();
-        let own: Option<(Option<i64>, Option<i64>)> = sql.first(
-            "SELECT trader, (SELECT max(inspection) FROM link WHERE record = no)
-             FROM by_id WHERE prefix = substr(?1, 1, 4) AND id = ?1",
-            [&party.0[..]],
+    /// Reads many short records, such as names, in one query. Leaves out those that are long, erased, missing or
+    /// corrupt, which need [`Self::get`].
+    pub fn short_records(&self, ids: &BTreeSet<Digest>) -> Result<BTreeMap<Digest, Record>, Error> {
+        let found: Vec<([u8; 32], u8, Vec<u8>)> = self.statements().all_for_rows(
+            "SELECT id, kind, substr(data, 1, size) FROM ({rows}) CROSS JOIN by_id ON prefix = column1 AND id = column2
+             CROSS JOIN cell ON cell.no = by_id.cell WHERE size <= column3 AND NOT erased",
+            ids.iter().map(|id| {
+                [
+                    Blob(&id.0[..ID_PREFIX_BYTES]),
+                    Blob(&id.0),
+                    Integer(SMALL_CELL_MAX_BYTES as i64),
+                ]
+            }),
             |row| row.try_into(),
         )?;
-        // The index returns inspections in no fixed order, so the record's own is selected first.
-        let query = "
-            SELECT trader.visits - later.visits, trader.examinations - later.examinations, trader.finds - later.finds
-            FROM (
-                SELECT count(*) AS visits, coalesce(sum(examined), 0) AS examinations, coalesce(sum(found), 0) AS finds
-                FROM (
-                    SELECT inspection FROM appearance WHERE trader = ?1 AND inspection = ?2 UNION ALL
-                    SELECT inspection FROM appearance_by_trader WHERE trader = ?1 AND inspection > ?2 LIMIT 256
-                ) CROSS JOIN visit USING (inspection) WHERE counted
-            ) AS later CROSS JOIN trader_totals AS trader ON trader.no = ?1";
-        let history = sql.first(query, own.unwrap_or_default(), history_from_row)?;
-        Ok(history.unwrap_or_default())
-    }
-
-    /// Returns up to `max` inspections of the trader in the record `party` that precede `before`, newest first. Exercises
-    /// and withdrawn announcements are left out.
-    pub fn earlier_visits(&self, party: Digest, before: InspectionNo, max: usize) -> Result<Vec<InspectionNo>, Error> {
-        let query = "
-            SELECT inspection FROM (
-                SELECT inspection FROM appearance_by_trader
-                WHERE trader = (SELECT trader FROM by_id WHERE prefix = substr(?1, 1, 4) AND id = ?1) AND inspection < ?2
-                ORDER BY inspection DESC LIMIT ?3
-            ) CROSS JOIN visit USING (inspection) WHERE counted ORDER BY inspection DESC";
-        let (before, max) = (saturating_i64(before.0), saturating_i64(max as u64));
-        self.statements()
-            .all(query, params![&party.0[..], before, max], inspection_from_row)
+        let records = found
+            .into_iter()
+            .flat_map(|(id, kind, bytes)| Record::verified(Digest(id), kind, bytes));
+        Ok(records.map(|record| (record.id(), record)).collect())
     }
 
     /// Whether the log refers to a record that this store lacks.
@@ -438,6 +422,47 @@ mod tests {
             )
             .unwrap();
         assert_eq!([0, 399].map(|no| store.history(party(no).id()).unwrap().found), [0, 1]);
+    }
+
+    #[test]
+    fn a_batch_gives_each_container_the_history_before_it() {
+        let mut store = store_with_visits(100);
+        add_visits(&mut store, 1000..1100);
+        let changes = [
+            Change::Examined(InspectionNo(50), true),
+            Change::Withdrawn(InspectionNo(1022)),
+        ];
+        store
+            .apply(&changes.map(|change| (Timestamp(1100), change)), Cursor::default())
+            .unwrap();
+        let counted = Vec::from_iter((0..100).chain(1000..1100).filter(|no| *no != 1022));
+        let numbers = Vec::from_iter((0..100).step_by(7).chain([50, 51]).chain(1020..1100));
+        let mut batch = Vec::from_iter(numbers.iter().map(|no| (party(*no).id(), InspectionNo(*no))));
+        batch.push((party(500).id(), InspectionNo(500)));
+        let mut histories = store.histories(&batch, 5).unwrap();
+        assert_eq!(histories.pop(), Some(crate::PartyHistory::default()));
+        for ((no, request), history) in numbers.into_iter().zip(batch).zip(histories) {
+            let earlier = &counted[..counted.partition_point(|other| *other < no)];
+            let totals = (history.totals.visits as usize, history.totals.found);
+            assert_eq!(totals, (earlier.len(), u32::from(no > 50)), "{no}");
+            assert_eq!(history.earlier_visits.first().map(|no| no.0), earlier.last().copied());
+            assert_eq!(store.histories(&[request], 5).unwrap(), [history]);
+        }
+    }
+
+    #[test]
+    fn short_records_omit_long_erased_unknown_and_corrupt_ones() {
+        let mut store = store_with_visits(100);
+        let long = Record::new(Kind::Party(PartyRole::Other), [1; 16], &[b'x'; SMALL_CELL_MAX_BYTES]);
+        store.put([&long]).unwrap();
+        store
+            .apply(&[(Timestamp(100), Change::Erased(party(0).id()))], Cursor::default())
+            .unwrap();
+        let corrupt = "UPDATE cell SET data = zeroblob(64) WHERE no = (SELECT cell FROM record WHERE id = ?)";
+        store.db.execute(corrupt, [&party(1).id().0[..]]).unwrap();
+        let ids = (0..=100).map(|no| party(no).id()).chain([long.id()]).collect();
+        let expected = BTreeMap::from_iter((2..100).map(|no| (party(no).id(), party(no))));
+        assert_eq!(store.short_records(&ids).unwrap(), expected);
     }
 
     #[test]

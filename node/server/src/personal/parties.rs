@@ -9,8 +9,7 @@ use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::id::{Digest, InspectionNo};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::manifest::{Party, PartyDetails, PartyRole, Personal};
-use portcullis_domain::selection::TraderHistory;
-use portcullis_personal::{Record, Store};
+use portcullis_personal::{PartyHistory, Record, Store};
 use tokio::time::Instant;
 use tonic::Status;
 
@@ -92,7 +91,40 @@ impl PersonalData {
         declared: &[Party],
         legacy: &[Party],
     ) -> Result<(Vec<NamedParty>, bool), Status> {
-        let mut parties = distinct_parties(declared, legacy);
+        self.complete_names(distinct_parties(declared, legacy)).await
+    }
+
+    /// Returns the [parties](Self::parties) of each inspection, with the names that one query of the local replica finds.
+    /// [`Self::complete_names`] resolves the others, so that a missing name delays only its own inspection.
+    pub(crate) async fn parties_with_local_names(&self, cases: &[&Inspection]) -> Vec<Vec<NamedParty>> {
+        let legacy = self
+            .0
+            .consensus
+            .with_ledger(|ledger| Vec::from_iter(cases.iter().map(|case| ledger.legacy_parties(case.no).to_vec())));
+        let parties = cases.iter().zip(legacy);
+        let mut parties =
+            Vec::from_iter(parties.map(|(case, legacy)| distinct_parties(&parties_in(case, false), &legacy)));
+        let unnamed = Vec::from_iter(
+            parties
+                .iter_mut()
+                .flatten()
+                .filter(|party| party.name == Lookup::Missing),
+        );
+        let ids = BTreeSet::from_iter(unnamed.iter().map(|party| party.id));
+        if !ids.is_empty()
+            && let Ok(records) = self.look_up(move |store| store.short_records(&ids)).await
+        {
+            for party in unnamed {
+                party.name = records
+                    .get(&party.id)
+                    .map_or(Lookup::Missing, |record| Lookup::Found(record.content().to_vec()));
+            }
+        }
+        parties
+    }
+
+    /// Looks up the missing names of `parties`, on peers if necessary. Returns whether every queried peer responded.
+    pub(crate) async fn complete_names(&self, mut parties: Vec<NamedParty>) -> Result<(Vec<NamedParty>, bool), Status> {
         let unnamed: Vec<_> = parties
             .iter_mut()
             .filter(|party| party.name == Lookup::Missing)
@@ -152,7 +184,7 @@ impl PersonalData {
         Ok(redact_names(&self.names_to_redact(case).await?, text))
     }
 
-    /// Returns up to `max` of the inspections that [`Self::trader_history`] has counted, newest first.
+    /// Returns up to `max` of the inspections that [`Self::trader_histories`] has counted, newest first.
     pub(crate) async fn earlier_visits(
         &self,
         party: Digest,
@@ -163,34 +195,32 @@ impl PersonalData {
             .await
     }
 
-    /// Returns the earlier visits of the trader identified by `party`. Fails while this node lags or lacks the party's
-    /// record.
-    pub(crate) async fn trader_history(&self, party: Digest) -> Result<TraderHistory, Status> {
+    /// Returns the history for each party record, with up to `max_visits` inspections before the one given with it. Fails
+    /// while this node lags.
+    pub(crate) async fn trader_histories(
+        &self,
+        parties: Vec<(Digest, InspectionNo)>,
+        max_visits: usize,
+    ) -> Result<Vec<PartyHistory>, Status> {
+        if parties.is_empty() {
+            return Ok(Vec::new());
+        }
         let synced = &self.0.history_synced;
         let last_synced_at = *synced.lock().unwrap_or_else(PoisonError::into_inner);
-        let read = move |store: &mut Store| Ok((store.is_missing(party)?, store.history(party)?));
-        let mut result_without_waiting = None;
+        let read = move |store: &mut Store| store.histories(&parties, max_visits);
         if last_synced_at.is_some_and(|at| at.elapsed() <= MAX_HISTORY_STALENESS) {
-            let read_if_stored =
-                move |store: &mut Store| (store.get(party)? != Lookup::Missing).then(|| read(store)).transpose();
-            result_without_waiting = self.look_up(read_if_stored).await?;
-        }
-        let (is_missing, history) = match result_without_waiting {
-            Some(result) => result,
-            None if self.try_to_catch_up().await => {
-                *synced.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
-                self.look_up(read).await?
+            let histories = self.look_up(read.clone()).await?;
+            if histories.iter().all(|history| history.is_stored == Some(true)) {
+                return Ok(histories);
             }
-            None => {
-                return Err(unavailable(
-                    "the personal data store of this node is catching up with the decision log",
-                ));
-            }
-        };
-        match is_missing {
-            true => Err(unavailable(format!("this node has not fetched record {party} yet"))),
-            false => Ok(history),
         }
+        if !self.try_to_catch_up().await {
+            return Err(unavailable(
+                "the personal data store of this node is catching up with the decision log",
+            ));
+        }
+        *synced.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
+        self.look_up(read).await
     }
 
     /// Looks up earlier hits of the party or container `name` on the watch-list `entry`. If in doubt, the hit counts as

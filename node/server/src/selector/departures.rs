@@ -2,7 +2,7 @@
 //!
 //! A container can leave after a list is imported but before it is screened against the new version. A new watch-list
 //! hit, or a bill of lading that is on hold, then raises an alarm. This task runs separately from selection, so it can
-//! wait for lists to be indexed.
+//! wait for lists to be indexed. It skips cargo in which selection found no match with the same lists.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -20,12 +20,13 @@ use portcullis_domain::id::{Digest, InspectionNo, ListName, Timestamp};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::manifest::PartyRole;
 use portcullis_domain::report::{Report, ReportKind};
-use portcullis_domain::targeting::WatchList;
+use portcullis_domain::targeting::{ListVersion, WatchList};
 use tokio::time::{Instant, sleep};
 
 use super::hits::DeclaredValue;
 use super::inputs::{collect_non_party_values, has_new_hit, non_party_values};
 use super::lists::IndexedList;
+use super::screenings::Screenings;
 use super::store_calls::with_short_timeout;
 use super::{ListState, Selector, held_bills};
 use crate::closed;
@@ -47,6 +48,7 @@ enum Subject<'a> {
 
 struct Sweep<'a> {
     selector: &'a Selector,
+    screenings: &'a Screenings,
     next_entry: u64,
     /// Lists whose import the sweep has seen in the log. They count as active from then on, even if they were
     /// reimported later.
@@ -57,9 +59,10 @@ struct Sweep<'a> {
     alarmed_values: (Option<Digest>, Vec<DeclaredValue>),
 }
 
-pub(super) async fn watch(selector: &Selector) {
+pub(super) async fn watch(selector: &Selector, screenings: &Screenings) {
     let mut sweep = Sweep {
         selector,
+        screenings,
         next_entry: 0,
         imported_lists: BTreeSet::new(),
         failing_since: None,
@@ -117,7 +120,7 @@ impl Sweep<'_> {
                     Event::Departed { inspection, equipment }
                     | Event::VisitClosed {
                         inspection, equipment, ..
-                    } => {
+                    } if !self.was_screened(*inspection, entry, leaf.at).await => {
                         self.screen_and_raise(*inspection, Subject::Cargo, leaf.at, AlarmKey::Late(equipment.clone()))
                             .await?;
                     }
@@ -163,16 +166,33 @@ impl Sweep<'_> {
         }
     }
 
+    /// Returns the current version of each list that was active at time `at`.
+    fn lists_at(&self, at: Timestamp) -> Vec<ListVersion> {
+        let mut lists = self.lists();
+        lists.retain(|entry| entry.at <= at || self.imported_lists.contains(&entry.list.name));
+        lists.into_iter().map(|entry| entry.list).collect()
+    }
+
+    /// Whether screening the visit that `closing_entry` ends would repeat work that found nothing. Any other entry about
+    /// the visit since that work may have added a value. Selection keeps no record of its search for held bills.
+    async fn was_screened(&self, no: InspectionNo, closing_entry: u64, at: Timestamp) -> bool {
+        let consensus = &self.selector.consensus;
+        let Some(log_size) = self.screenings.take_if_clean(no, &self.lists_at(at)) else {
+            return false;
+        };
+        !consensus.with_ledger(held_bills::has_held_bills)
+            && (consensus.entries_of_inspection(no, log_size, 2).await).is_ok_and(|later| later == [closing_entry])
+    }
+
     /// Waits for the current index of each list that was active at time `at`. A separate alarm covers lists that fail
     /// to load.
     async fn wait_for_indexes(&self, at: Timestamp) -> Vec<(ListName, Arc<IndexedList>)> {
         loop {
-            let mut lists = self.lists();
-            lists.retain(|entry| entry.at <= at || self.imported_lists.contains(&entry.list.name));
-            let ready: Option<Vec<_>> = lists
+            let ready: Option<Vec<_>> = self
+                .lists_at(at)
                 .into_iter()
-                .map(|entry| match self.selector.lists.state(&entry.list) {
-                    ListState::Ready(indexed) => Some((entry.list.name, indexed)),
+                .map(|list| match self.selector.lists.state(&list) {
+                    ListState::Ready(indexed) => Some((list.name, indexed)),
                     _ => None,
                 })
                 .collect();

@@ -9,6 +9,7 @@ use std::time::Duration;
 use portcullis_domain::command::{ClusterCommand, TargetingCommand};
 use portcullis_domain::selection::draw::{PublicKey, SecretKey};
 use portcullis_domain::targeting::DrawKey;
+use portcullis_domain::version::Rule;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 use tonic::Status;
@@ -36,8 +37,8 @@ enum KeyLookup {
     Unknown,
 }
 
-/// While selection or scan ids need it, publishes the ledger's current key to `loaded`. Creates a key if none exists or
-/// it is lost.
+/// While selection, scan ids or the log's salts need it, publishes the ledger's current key to `loaded`. Creates a key if
+/// none exists or it is lost.
 pub(super) async fn maintain(selector: &Selector, loaded: watch::Sender<LoadedKey>) {
     let (mut missing_since, warning_throttle) = (None, LogThrottle::every(Duration::from_secs(60)));
     // Scans read the key from the store, so it must be checked there even after it is loaded.
@@ -47,7 +48,9 @@ pub(super) async fn maintain(selector: &Selector, loaded: watch::Sender<LoadedKe
             let is_selective = ledger.policy().is_some_and(|(_, policy)| policy.selection.is_some());
             // The first scan creates the key itself, so for scans only a lost key needs action.
             let keys_scans = ledger.draw_key().is_some();
-            (is_selective || keys_scans, ledger.draw_key().cloned())
+            // Entries about rules and lists need salts, even under a policy that draws nothing.
+            let needs_salts = ledger.is_rule_active(Rule::LeavesAreSalted) && ledger.is_selective();
+            (is_selective || keys_scans || needs_salts, ledger.draw_key().cloned())
         });
         let public = loaded.borrow().as_ref().map(|(public, _)| *public);
         match ledger_key {
@@ -129,4 +132,87 @@ pub(crate) async fn prepare_draw_key_replacement(
         public: key.public(),
         secret: personal.put(Kind::DrawKey, [&key.0[..], &former[..]].concat()).await?,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use portcullis_domain::command::{Command, CommandBody};
+    use portcullis_domain::equipment::EquipmentId;
+    use portcullis_domain::evidence::Weights;
+    use portcullis_domain::id::{Digest, InspectionNo};
+    use portcullis_domain::manifest::{GoodsItem, Manifest};
+    use portcullis_domain::policy::{Policy, SelectionPolicy};
+    use portcullis_domain::selection::SelectionInputs;
+    use portcullis_domain::selection::draw::VerifiedDraws;
+    use portcullis_domain::version::Version;
+    use portcullis_driver::{LedgerDriver, build};
+
+    use super::*;
+
+    const KEY: SecretKey = SecretKey([9; 32]);
+
+    /// Returns a ledger in which `count` containers await their draws.
+    fn awaiting_draws(count: usize) -> (LedgerDriver, Vec<(EquipmentId, InspectionNo)>) {
+        let mut driver = LedgerDriver::at_version(Version::NEWEST);
+        driver.install_lanes(Vec::new()).unwrap();
+        let policy = Policy {
+            selection: Some(SelectionPolicy::with_budget(500_000)),
+            ..Policy::initial()
+        };
+        driver.activate_policy(policy).unwrap();
+        driver.set_draw_key(&KEY, Digest([6; 32])).unwrap();
+        let manifest = Manifest {
+            goods: vec![GoodsItem {
+                description: "green coffee".into(),
+                ..GoodsItem::default()
+            }],
+            ..Manifest::default()
+        };
+        let visits = Vec::from_iter((0..count).map(|number| {
+            let equipment: EquipmentId = format!("B{number}").parse().unwrap();
+            let announcement = build::announcement(equipment.clone(), "T1", manifest.clone());
+            let no = driver.announce(announcement).unwrap();
+            driver.record_manifest_weights(no, Weights::ZERO).unwrap();
+            (equipment, no)
+        }));
+        (driver, visits)
+    }
+
+    #[test]
+    fn the_leader_and_the_followers_reach_the_result_of_a_ledger_that_verifies_every_proof() {
+        let (driver, visits) = awaiting_draws(20);
+        // Four proofs are invalid, although the leader has a draw for each of their visits.
+        let mut own = Vec::from_iter(visits.iter().map(|(equipment, no)| KEY.prover()(equipment, *no)));
+        own[3] = SecretKey([8; 32]).prover()(&visits[3].0, visits[3].1);
+        let mut proofs = Vec::from_iter(own.iter().map(|draw| draw.proof()));
+        proofs.swap(0, 1);
+        proofs[2][40] ^= 1;
+        let commands = Vec::from_iter(visits.iter().zip(proofs).map(|((_, no), proof)| Command {
+            at: driver.now,
+            traceparent: String::new(),
+            body: CommandBody::Cluster(ClusterCommand::Select {
+                inspection: *no,
+                expect: driver.inspection(*no).version,
+                inputs: SelectionInputs {
+                    proof: Some(proof),
+                    ..SelectionInputs::default()
+                },
+            }),
+        }));
+        let mut expected = driver.ledger.clone();
+        let (outcomes, _) = expected.apply_all(commands.clone());
+        assert_eq!(outcomes.iter().filter_map(|outcome| outcome.refusal()).count(), 4);
+
+        let unverified = commands
+            .iter()
+            .filter_map(|command| driver.ledger.draw_to_verify(command));
+        let verified = Vec::from_iter(unverified.filter_map(|draw| draw.verify()));
+        assert_eq!(verified.len(), 16);
+        for known in [own, verified] {
+            let (mut ledger, mut draws) = (driver.ledger.clone(), VerifiedDraws::default());
+            draws.extend(known);
+            assert_eq!(ledger.apply_all_with_draws(commands.clone(), &draws).0, outcomes);
+            assert_eq!(ledger.log().root(), expected.log().root());
+        }
+    }
 }

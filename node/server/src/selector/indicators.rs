@@ -13,8 +13,7 @@ use portcullis_domain::policy::Policy;
 use portcullis_domain::search::Query;
 
 use super::inputs::{GatheredInputs, main_trader};
-use super::store_calls::with_short_timeout;
-use crate::personal::{Lookup, NamedParty, PersonalData};
+use crate::personal::{Lookup, NamedParty};
 use crate::search::SearchIndex;
 
 const LOAD_RETRY_INTERVAL: Duration = Duration::from_secs(5);
@@ -51,29 +50,16 @@ impl IndicatorScorer {
 
     /// Adds a container's indicators to its inputs, and its load to the profiles. A name or history that cannot be read
     /// gives no indicator.
-    pub(super) async fn score(
-        &self,
-        personal: &PersonalData,
-        case: &Inspection,
-        policy: &Policy,
-        gathered: &mut GatheredInputs,
-    ) {
+    pub(super) fn score(&self, case: &Inspection, policy: &Policy, gathered: &mut GatheredInputs) {
         let (parties, inputs) = (&gathered.declared_parties, &mut gathered.inputs);
         let has_history = !gathered.lacks_history && !gathered.problems.slow;
-        let trader = main_trader(parties).filter(|party| has_history && names_trader(name_of(party)));
-        let visits = match trader {
-            Some(party) => {
-                with_short_timeout(personal.earlier_visits(party.id, case.no, TradeProfiles::PEERS_MAX)).await
-            }
-            None => None,
-        };
+        let trader = main_trader(parties.iter()).filter(|party| has_history && names_trader(name_of(party)));
+        let visits = trader.and(gathered.earlier_visits.as_deref());
         let names = Vec::from_iter(parties.iter().map(|party| (party.role, name_of(party))));
         inputs.indicators = document_indicators(case, &names, &self.vague_goods, policy);
         if let Some(load) = LoadSummary::new(case, trader.map(|_| inputs.history.visits), &self.vague_goods) {
             let mut profiles = self.profiles();
-            inputs
-                .indicators
-                .extend(profiles.indicators(&load, visits.as_deref(), policy));
+            inputs.indicators.extend(profiles.indicators(&load, visits, policy));
             profiles.record(load);
         }
     }

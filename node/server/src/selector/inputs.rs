@@ -3,7 +3,9 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
+use futures::FutureExt as _;
 use futures::future::join_all;
+use portcullis_detectors::manifest::TradeProfiles;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::{Digest, InspectionNo, ListName};
 use portcullis_domain::inspection::Inspection;
@@ -11,6 +13,7 @@ use portcullis_domain::manifest::{Manifest, PartyRole, Personal};
 use portcullis_domain::routing::{Routing, references_in, search_key};
 use portcullis_domain::selection::{HITS_MAX, ListHit, SelectionInputs};
 use portcullis_domain::targeting::ListVersion;
+use portcullis_personal::PartyHistory;
 use portcullis_watchlist::vessel_names;
 
 use super::ListState;
@@ -31,37 +34,93 @@ pub(super) struct GatheredInputs {
     pub(super) has_erased_name: bool,
     /// The parties of the declarations. Empty unless the trader's history was requested.
     pub(super) declared_parties: Vec<NamedParty>,
+    /// The main trader's latest earlier inspections, if its history was read.
+    pub(super) earlier_visits: Option<Vec<InspectionNo>>,
+    /// A declared value matches a list, even if the hit is dismissed or already logged.
+    pub(super) has_match: bool,
 }
 
-/// Screens an inspection against `lists`, and reads its trader's history if `with_history` is set.
+/// One inspection's part of the reads that a batch shares.
+#[derive(Default)]
+pub(super) struct StoredInputs {
+    /// Names that the local replica lacks are still missing.
+    parties: Vec<NamedParty>,
+    problems: StoreProblems,
+    history: Option<PartyHistory>,
+    history_problems: StoreProblems,
+}
+
+/// Reads the parties of a batch from the local replica, and the trader's history for each inspection whose flag is set.
+pub(super) async fn read_batch(personal: &PersonalData, batch: &[(&Inspection, bool)]) -> Vec<StoredInputs> {
+    let cases = Vec::from_iter(batch.iter().map(|(case, _)| *case));
+    let (mut problems, mut history_problems) = (StoreProblems::default(), StoreProblems::default());
+    let parties = problems.track(personal.parties_with_local_names(&cases).map(Ok)).await;
+    let mut parties = parties.unwrap_or_default().into_iter();
+    let mut stored = Vec::from_iter(batch.iter().map(|_| StoredInputs {
+        parties: parties.next().unwrap_or_default(),
+        problems,
+        ..StoredInputs::default()
+    }));
+    let (mut traders, mut with_trader) = (Vec::new(), Vec::new());
+    for ((case, with_history), inputs) in batch.iter().zip(&mut stored) {
+        if *with_history && let Some(trader) = main_trader(declared_parties(case, &inputs.parties)) {
+            traders.push((trader.id, case.no));
+            with_trader.push(inputs);
+        }
+    }
+    let histories = history_problems
+        .track(personal.trader_histories(traders, TradeProfiles::PEERS_MAX))
+        .await;
+    let mut histories = histories.unwrap_or_default().into_iter();
+    for inputs in with_trader {
+        (inputs.history, inputs.history_problems) = (histories.next(), history_problems);
+        // This node has yet to fetch the trader's record.
+        inputs.history_problems.failed |= inputs
+            .history
+            .take_if(|history| history.is_stored == Some(false))
+            .is_some();
+    }
+    stored
+}
+
+/// Returns those of `parties` that are named in a declaration, and not only in a report.
+fn declared_parties<'a>(
+    case: &Inspection,
+    parties: &'a [NamedParty],
+) -> impl Iterator<Item = &'a NamedParty> + Clone + use<'a> {
+    let declared = case
+        .individual_declarations()
+        .iter()
+        .flat_map(|manifest| &manifest.parties);
+    let declared = Vec::from_iter(declared.map(|party| party.identity.sealed()));
+    parties
+        .iter()
+        .filter(move |party| declared.contains(&Personal::Sealed(party.id)))
+}
+
+/// Screens an inspection against `lists`, and adds its trader's history if `with_history` is set.
 pub(super) async fn gather(
     personal: &PersonalData,
     case: &Inspection,
     lists: &[(ListVersion, ListState)],
     with_history: bool,
+    stored: StoredInputs,
 ) -> GatheredInputs {
     let mut gathered = GatheredInputs::default();
-    let mut problems = StoreProblems::default();
-    let parties = problems.track(personal.parties(case)).await.unwrap_or_default();
+    let (mut problems, history_problems) = (stored.problems, stored.history_problems);
+    let (parties, _) = problems
+        .track(personal.complete_names(stored.parties))
+        .await
+        .unwrap_or_default();
     if with_history {
         gathered.lacks_history = problems.failed;
-        let declared_parties = case
-            .individual_declarations()
-            .iter()
-            .flat_map(|manifest| &manifest.parties);
-        let declared_parties = Vec::from_iter(declared_parties.map(|party| party.identity.sealed()));
-        gathered.declared_parties = Vec::from_iter(
-            parties
-                .iter()
-                .filter(|party| declared_parties.contains(&Personal::Sealed(party.id)))
-                .cloned(),
-        );
-        if let Some(trader) = main_trader(&gathered.declared_parties) {
-            let mut history_problems = StoreProblems::default();
-            let history = history_problems.track(personal.trader_history(trader.id)).await;
+        gathered.declared_parties = declared_parties(case, &parties).cloned().collect();
+        if main_trader(gathered.declared_parties.iter()).is_some() {
             problems.slow |= history_problems.slow || history_problems.failed && personal.is_lagging().await;
             gathered.lacks_history = history_problems.failed && !problems.slow;
-            gathered.inputs.history = history.unwrap_or_default();
+            if let Some(history) = stored.history {
+                (gathered.inputs.history, gathered.earlier_visits) = (history.totals, Some(history.earlier_visits));
+            }
         }
     }
     if lists.is_empty() {
@@ -99,6 +158,7 @@ pub(super) async fn gather(
             }
         }
     }
+    gathered.has_match = !found.is_empty();
     gathered.inputs.hits = store_new_hits(personal, case, found, &mut problems).await;
     problems.failed |= gathered.has_erased_name;
     gathered.problems = problems;
@@ -112,12 +172,12 @@ pub(super) fn scanned_names(case: &Inspection) -> Vec<Digest> {
 }
 
 /// Returns the party whose history counts.
-pub(super) fn main_trader(parties: &[NamedParty]) -> Option<&NamedParty> {
-    let importer = parties.iter().find(|party| party.role == PartyRole::Importer);
-    let consignee = parties.iter().find(|party| party.role == PartyRole::Consignee);
+pub(super) fn main_trader<'a>(mut parties: impl Iterator<Item = &'a NamedParty> + Clone) -> Option<&'a NamedParty> {
+    let importer = parties.clone().find(|party| party.role == PartyRole::Importer);
+    let consignee = parties.clone().find(|party| party.role == PartyRole::Consignee);
     // A carrier's history is unrelated to the goods, and `Other` holds remarks rather than a trader.
     let is_trader = |role| !matches!(role, PartyRole::Carrier | PartyRole::Other);
-    let other = parties.iter().find(|party| is_trader(party.role));
+    let other = parties.find(|party| is_trader(party.role));
     importer.or(consignee).or(other)
 }
 

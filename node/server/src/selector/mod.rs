@@ -11,10 +11,12 @@ mod held_bills;
 mod hits;
 mod indicators;
 mod inputs;
+mod jobs;
 mod lists;
 mod partners;
 mod queue;
 mod routine_text;
+mod screenings;
 mod store_calls;
 mod worker;
 
@@ -95,8 +97,9 @@ impl Selector {
     async fn run_as_leader(&self, term_stop: CancellationToken) {
         let (key_sender, key) = watch::channel(None);
         let (delayed_sender, delayed) = watch::channel(BTreeSet::new());
+        let screenings = screenings::Screenings::default();
         let work = futures::future::join5(
-            Box::pin(worker::run(self, key, delayed_sender)),
+            Box::pin(worker::run(self, &screenings, key, delayed_sender)),
             Box::pin(draw_key::maintain(self, key_sender)),
             Box::pin(alarms::watch_lists_and_rules(self)),
             Box::pin(alarms::watch_progress(self, delayed)),
@@ -104,7 +107,7 @@ impl Selector {
         );
         let work = futures::future::join4(
             work,
-            Box::pin(departures::watch(self)),
+            Box::pin(departures::watch(self, &screenings)),
             Box::pin(held_bills::watch(self)),
             Box::pin(self.indicators.load_profiles(&self.consensus)),
         );

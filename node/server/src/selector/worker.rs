@@ -1,6 +1,6 @@
 //! Follows the ledger, gathers the inputs of many inspections at once, and proposes their selections in batches.
 //!
-//! Gathering, proving the random draws and committing form a pipeline, whose stages run in parallel.
+//! Reading the store, gathering, proving the random draws and committing form a pipeline, whose stages run in parallel.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -15,8 +15,6 @@ use portcullis_domain::event::Event;
 use portcullis_domain::id::{CommandNo, Digest, InspectionNo, RuleNo};
 use portcullis_domain::inspection::{Inspection, Stage};
 use portcullis_domain::ledger::Ledger;
-use portcullis_domain::packed::PackedManifest;
-use portcullis_domain::routing::Routing;
 use portcullis_domain::selection::ListHit;
 use portcullis_domain::targeting::ListVersion;
 use tokio::sync::watch;
@@ -24,14 +22,16 @@ use tokio::time::{Instant, MissedTickBehavior};
 
 use super::draw_key::LoadedKey;
 use super::indicators::ranking_policy;
-use super::inputs::{GatheredInputs, gather, scanned_names};
+use super::inputs::{GatheredInputs, StoredInputs};
+use super::jobs::{Job, Needs, read_together};
 use super::queue::{Class, Queue};
+use super::screenings::Screenings;
 use super::{ListState, Selector, held_bills};
 use crate::tasks;
 
 /// The base retry interval, and the ledger polling interval while selection is inactive.
 const TICK_INTERVAL: Duration = Duration::from_millis(250);
-/// Maximum number of selections per proposal.
+/// Maximum number of inspections per read of the store, and per proposal.
 const MAX_BATCH_SIZE: usize = 64;
 /// Batches of at least this size are evaluated in `block_in_place`.
 const BLOCKING_BATCH_THRESHOLD: usize = 8;
@@ -56,14 +56,6 @@ struct Criteria {
     lists: Vec<ListVersion>,
 }
 
-/// One selection attempt for one inspection.
-struct Job {
-    case: Arc<Inspection>,
-    generation: u64,
-    started: Instant,
-    gathered: GatheredInputs,
-}
-
 struct Worker<'a> {
     selector: &'a Selector,
     /// The key pair of the random draw.
@@ -79,21 +71,22 @@ struct Worker<'a> {
     /// discarded.
     generation: u64,
     queue: Queue,
-    /// The documents, the routing and the names in the scans of each inspection that were screened against `lists`.
-    screened: BTreeMap<InspectionNo, (Vec<PackedManifest>, Routing, Vec<Digest>)>,
+    screenings: &'a Screenings,
     /// The time at which each inspection's inputs first became unreadable.
     failing_since: BTreeMap<InspectionNo, Instant>,
     /// Inspections whose last attempt was delayed by a slow store. Used to raise an alarm.
     delayed: watch::Sender<BTreeSet<InspectionNo>>,
+    reading: FuturesUnordered<BoxFuture<'a, Vec<(Job, StoredInputs)>>>,
     gathering: FuturesUnordered<BoxFuture<'a, Job>>,
     ready: Vec<Job>,
-    /// At most one batch, so that proofs take one CPU and the next batch fills meanwhile.
+    /// At most one batch, so that the next batch fills meanwhile.
     proving: FuturesUnordered<BoxFuture<'a, Vec<Job>>>,
     proposing: FuturesUnordered<BoxFuture<'a, Vec<(Job, bool)>>>,
 }
 
 pub(super) async fn run(
     selector: &Selector,
+    screenings: &Screenings,
     key: watch::Receiver<LoadedKey>,
     delayed: watch::Sender<BTreeSet<InspectionNo>>,
 ) {
@@ -113,9 +106,10 @@ pub(super) async fn run(
         lists: Arc::default(),
         generation: 0,
         queue: Queue::default(),
-        screened: BTreeMap::new(),
+        screenings,
         failing_since: BTreeMap::new(),
         delayed,
+        reading: FuturesUnordered::new(),
         gathering: FuturesUnordered::new(),
         ready: Vec::new(),
         proving: FuturesUnordered::new(),
@@ -131,13 +125,12 @@ pub(super) async fn run(
             Some(results) = worker.proposing.next() => worker.handle_proposal_results(results),
             Some(jobs) = worker.proving.next() => proved = jobs,
             Some(job) = worker.gathering.next() => worker.ready.push(job),
+            Some(batch) = worker.reading.next() => worker.gather(batch),
             () = std::future::ready(()), if busy => {}
             Ok(()) = log.changed(), if worker.selective => {}
             _ = tick.tick() => {}
         }
-        while let Some(Some(job)) = worker.gathering.next().now_or_never() {
-            worker.ready.push(job);
-        }
+        worker.collect_gathered();
         log.mark_unchanged();
         let ledger = Arc::clone(&selector.consensus.view().ledger);
         worker.queue_changes(&ledger, inputs_changed);
@@ -178,9 +171,8 @@ impl Worker<'_> {
                 let lists: Arc<[_]> = lists
                     .filter(|(_, state)| !matches!(state, ListState::Building))
                     .collect();
-                if !(lists.iter().map(|(list, _)| list)).eq(self.lists.iter().map(|(list, _)| list)) {
-                    self.screened.clear();
-                }
+                self.screenings
+                    .set_lists(lists.iter().map(|(list, _)| list.clone()).collect());
                 self.lists = lists;
                 (self.criteria, self.generation) = (criteria, self.generation + 1);
                 ledger
@@ -188,9 +180,7 @@ impl Worker<'_> {
                     .for_each(|case| self.queue_if_needed(ledger, case));
             }
         }
-        if self.screened.len() > 2 * ledger.inspection_count() {
-            self.screened.retain(|no, _| ledger.inspection(*no).is_some());
-        }
+        self.screenings.evict_closed(ledger);
     }
 
     fn queue_if_needed(&mut self, ledger: &Ledger, case: &Inspection) {
@@ -207,7 +197,7 @@ impl Worker<'_> {
     /// Starts gathering inputs for queued inspections, up to the concurrency limit.
     fn dispatch(&mut self, ledger: &Ledger) {
         let started = Instant::now();
-        let has_selection_policy = ledger.policy().is_some_and(|(_, policy)| policy.selection.is_some());
+        let (log_size, mut to_read) = (ledger.log().size(), Vec::new());
         let loading = self.lists.iter().any(|(_, state)| matches!(state, ListState::Loading));
         let local_key = self.key.borrow().as_ref().map(|(public, _)| *public);
         let has_key = local_key.is_some() && local_key == ledger.draw_key().map(|key| key.public);
@@ -232,55 +222,60 @@ impl Worker<'_> {
                 self.queue.done(no);
                 continue;
             }
-            let mut job = Job {
+            let needs = Needs {
+                lists: match self.screenings.renew(case, log_size) {
+                    true => Arc::default(),
+                    false => Arc::clone(&self.lists),
+                },
+                ranking_policy,
+                bill_search: has_held_bills && awaiting,
+                // Partners must always be checked: an empty list of unchecked partners means that all of them responded.
+                partners: ledger.has_partners(),
+                awaits_selection: awaiting,
+            };
+            let job = Job {
                 case: Arc::clone(case),
+                log_size,
                 generation: self.generation,
                 started,
+                needs,
                 gathered: GatheredInputs::default(),
             };
-            let screened = self.screened.get(&no).is_some_and(|known| {
-                case.documents().eq(&known.0) && known.1 == case.routing() && known.2 == scanned_names(case)
-            });
-            let lists = if screened {
-                Arc::default()
+            if !job.needs.parties() {
+                self.gather(vec![(job, StoredInputs::default())]);
+            } else if self.failing_since.contains_key(&no) {
+                // Read alone, so that one damaged row cannot send the rest of its batch to review.
+                self.reading.push(Box::pin(read_together(self.selector, vec![job])));
             } else {
-                Arc::clone(&self.lists)
-            };
-            let needs_history = has_selection_policy && awaiting;
-            let needs_bill_search = has_held_bills && awaiting;
-            // Partners must always be checked: an empty list of unchecked partners means that all of them responded.
-            let partners = ledger.has_partners().then_some(&self.selector.partners);
-            if lists.is_empty() && !needs_history && !needs_bill_search && partners.is_none() {
-                self.ready.push(job);
-                continue;
+                to_read.push(job);
             }
-            let (selector, personal) = (self.selector, &self.selector.personal);
-            self.gathering.push(Box::pin(async move {
-                if !lists.is_empty() || needs_history {
-                    job.gathered = gather(personal, &job.case, &lists, needs_history).await;
-                }
-                if let Some(policy) = ranking_policy {
-                    selector
-                        .indicators
-                        .score(personal, &job.case, &policy, &mut job.gathered)
-                        .await;
-                }
-                // Recording a held bill changes the inspection, so this job is discarded and repeated. The selection is
-                // therefore committed after the hold.
-                if needs_bill_search {
-                    let problems = Box::pin(held_bills::find_and_record(selector, &job.case)).await;
-                    job.gathered.problems.slow |= problems.slow;
-                    job.gathered.problems.failed |= problems.failed;
-                }
-                if let Some(partners) = partners {
-                    Box::pin(partners.check(personal, &job.case, awaiting, &mut job.gathered)).await;
-                }
-                // If the store has a known fault, waiting will not help, so treat incomplete inputs as a failure.
-                // Otherwise a trader whose earlier examinations found something could pass as one with a clean history.
-                let is_incomplete = job.gathered.lacks_history || job.gathered.problems.slow;
-                job.gathered.problems.failed |= is_incomplete && personal.fault().is_some();
-                job
-            }));
+        }
+        // A history may have to wait for the store to catch up, which must not delay a recheck.
+        let (ranked, others): (Vec<Job>, Vec<Job>) =
+            to_read.into_iter().partition(|job| job.needs.ranking_policy.is_some());
+        for mut jobs in [ranked, others] {
+            while !jobs.is_empty() {
+                let batch = jobs.drain(..jobs.len().min(MAX_BATCH_SIZE)).collect();
+                self.reading.push(Box::pin(read_together(self.selector, batch)));
+            }
+        }
+    }
+
+    /// Starts the rest of each job's gathering. Most jobs wait for nothing, and are ready on return.
+    fn gather(&mut self, batch: Vec<(Job, StoredInputs)>) {
+        let is_large = batch.len() >= BLOCKING_BATCH_THRESHOLD;
+        for (job, stored) in batch {
+            self.gathering.push(Box::pin(job.gather(self.selector, stored)));
+        }
+        match is_large {
+            true => block_in_place(|| self.collect_gathered()),
+            false => self.collect_gathered(),
+        }
+    }
+
+    fn collect_gathered(&mut self) {
+        while let Some(Some(job)) = self.gathering.next().now_or_never() {
+            self.ready.push(job);
         }
     }
 
@@ -289,25 +284,25 @@ impl Worker<'_> {
         if !self.proving.is_empty() {
             return;
         }
-        let mut batch: Vec<Job> = self.ready.drain(..self.ready.len().min(MAX_BATCH_SIZE)).collect();
+        let batch = self.ready.drain(..self.ready.len().min(MAX_BATCH_SIZE));
         // A job with incomplete inputs is usually retried, which would waste its proof.
-        let draw_input = |job: &Job| {
-            ledger
-                .draw_input(&job.case)
-                .filter(|_| !job.gathered.problems.any() && !job.gathered.lacks_history)
+        let (mut to_prove, mut others): (Vec<Job>, Vec<Job>) = batch.partition(|job| {
+            !job.gathered.problems.any() && !job.gathered.lacks_history && ledger.draw_input(&job.case).is_some()
+        });
+        let key = self.key.borrow().clone();
+        let Some((_, secret)) = key.filter(|_| !to_prove.is_empty()) else {
+            others.append(&mut to_prove);
+            return self.propose(ledger, others);
         };
-        let (inputs, key) = (Vec::from_iter(batch.iter().map(draw_input)), self.key.borrow().clone());
-        let Some((_, secret)) = key.filter(|_| inputs.iter().any(Option::is_some)) else {
-            return self.propose(ledger, batch);
-        };
-        let prove = secret.prover();
-        let proofs = inputs.into_iter().map(move |input| Some(prove(&input?)));
-        let proofs = tokio::spawn(async move { block_in_place(|| Vec::from_iter(proofs)) });
+        self.propose(ledger, others);
+        let visits = Vec::from_iter(to_prove.iter().map(|job| (job.case.equipment.clone(), job.case.no)));
+        let proofs = self.selector.consensus.prove_draws(secret, visits);
         self.proving.push(Box::pin(async move {
-            for (job, proof) in batch.iter_mut().zip(proofs.await.unwrap_or_default()) {
-                job.gathered.inputs.proof = proof;
+            let proofs = proofs.await;
+            for (job, proof) in to_prove.iter_mut().zip(proofs) {
+                job.gathered.inputs.proof = Some(proof);
             }
-            batch
+            to_prove
         }));
     }
 
@@ -433,13 +428,8 @@ impl Worker<'_> {
 
     /// Completes a job whose results are all in the log.
     fn finish(&mut self, job: &Job) {
-        if job.generation == self.generation && !self.lists.is_empty() && !job.gathered.problems.any() {
-            let screened = (
-                job.case.documents().cloned().collect(),
-                job.case.routing(),
-                scanned_names(&job.case),
-            );
-            self.screened.insert(job.case.no, screened);
+        if job.generation == self.generation && !job.needs.lists.is_empty() && !job.gathered.problems.any() {
+            self.screenings.record(&job.case, job.log_size, job.gathered.has_match);
         }
         self.queue.done(job.case.no);
     }

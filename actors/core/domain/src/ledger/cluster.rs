@@ -8,9 +8,18 @@ use crate::cluster::roster::{node_id_used_refusal, node_removed_refusal};
 use crate::log::command::ClusterCommand;
 use crate::log::event::Event;
 use crate::log::outcome::{Answer, Refusal, RefusalReason};
+use crate::screening::selection::draw::VerifiedDraws;
 
 impl Ledger {
     pub(super) fn decide_cluster(&self, command: &ClusterCommand) -> Result<Decision, Refusal> {
+        self.decide_cluster_with_draws(command, &VerifiedDraws::default())
+    }
+
+    pub(super) fn decide_cluster_with_draws(
+        &self,
+        command: &ClusterCommand,
+        draws: &VerifiedDraws,
+    ) -> Result<Decision, Refusal> {
         // `Found` founds (bootstraps) a new cluster.
         if let ClusterCommand::Found { cluster, policy } = command {
             if let Some(known) = self.cluster {
@@ -82,7 +91,7 @@ impl Ledger {
                 inspection,
                 expect: expected,
                 inputs,
-            } => self.decide_selection(*inspection, *expected, inputs),
+            } => self.decide_selection(*inspection, *expected, inputs, draws),
             ClusterCommand::SetDrawKey {
                 public,
                 secret,

@@ -85,6 +85,7 @@ use crate::log::command::{ClusterCommand, Command, CommandBody, ExternalBody, Ex
 use crate::log::event::{Actor, Event, LEAF_MAX, Leaf};
 use crate::log::outcome::{Answer, Applied, Outcome, Refusal, RefusalReason};
 use crate::screening::drift::DriftAlarm;
+use crate::screening::selection::draw::VerifiedDraws;
 
 pub use crate::sensing::device_mark::DeviceMark;
 pub use access::Scope;
@@ -203,13 +204,19 @@ impl Ledger {
     /// Applies a batch of commands. Equivalent to calling [`apply`](Self::apply) for each, but faster. Returns one
     /// outcome per command and the new leaves.
     pub fn apply_all(&mut self, commands: Vec<Command>) -> (Vec<Outcome>, Leaves) {
+        self.apply_all_with_draws(commands, &VerifiedDraws::default())
+    }
+
+    /// Like [`apply_all`](Self::apply_all), but does not verify again the proofs in `draws`. The result is the same
+    /// whatever `draws` holds.
+    pub fn apply_all_with_draws(&mut self, commands: Vec<Command>, draws: &VerifiedDraws) -> (Vec<Outcome>, Leaves) {
         let fingerprints = Fingerprint::for_batch(&commands);
         self.prefetch(&fingerprints);
         let mut leaves = Leaves::starting_at(EntryNo(self.log.size()), commands.len());
         let fingerprinted = commands.into_iter().zip(fingerprints);
         let outcomes = fingerprinted.map(|(command, fingerprint)| {
             let previous_command_no = self.command_no;
-            let outcome = self.decide_and_evolve(command, fingerprint, &mut leaves);
+            let outcome = self.decide_and_evolve(command, fingerprint, draws, &mut leaves);
             let outcome = self.in_stored_form(outcome);
             // Skip this assertion in mutation tests, which inject a deliberate bug to test that the simulation's own
             // checks detect it.
@@ -233,6 +240,7 @@ impl Ledger {
         &mut self,
         command: Command,
         fingerprint: Option<Fingerprint>,
+        draws: &VerifiedDraws,
         leaves: &mut Leaves,
     ) -> Outcome {
         self.command_no = CommandNo(self.command_no.0 + 1);
@@ -267,7 +275,7 @@ impl Ledger {
                 if let (ClusterCommand::RestoreFrozen { cluster, until }, Some(former)) = (&body, self.former_cluster) {
                     return self.restore_frozen(*cluster, former, *until, leaves);
                 }
-                let decision = self.decide_cluster(&body);
+                let decision = self.decide_cluster_with_draws(&body, draws);
                 if let ClusterCommand::ScannerHeartbeat {
                     scanner,
                     valid_ms,

@@ -32,9 +32,11 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use portcullis_domain::command::Command;
-use portcullis_domain::id::{Digest, Incarnation};
+use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::id::{Digest, Incarnation, InspectionNo};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::outcome::Outcome;
+use portcullis_domain::selection::draw::{self, SecretKey};
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 use tokio_util::sync::CancellationToken;
@@ -162,6 +164,17 @@ impl Consensus {
             drop(commands);
             admission.merge_results(self.inner.proposer.queue.submit(encoded, timeout, false).await)
         })
+    }
+
+    /// Proves the random draws of `visits` in parallel. This node then applies them without verifying them. Returns no
+    /// proofs if the runtime is shutting down.
+    pub fn prove_draws(
+        &self,
+        key: SecretKey,
+        visits: Vec<(EquipmentId, InspectionNo)>,
+    ) -> BoxFuture<'_, Vec<draw::Proof>> {
+        let replica = self.replica();
+        Box::pin(async move { replica.own_draws.prove(replica.blocking, &key, &visits).await })
     }
 
     /// Runs `read` on the latest ledger state, without creating an immutable view as [`Consensus::view`] does. Use this

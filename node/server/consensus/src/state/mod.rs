@@ -5,6 +5,7 @@
 //! | `state_machine` | implements openraft's state machine: applies entries and returns outcomes |
 //! | `replica` | state shared between the apply task and readers |
 //! | `current_ledger` | the mutable ledger, with immutable views on demand |
+//! | `draws` | proves and verifies random draws outside the ledger's lock |
 //! | `checkpoint` | a replica's position: Raft index, decision log size and root |
 //! | `members` | the applied Raft membership |
 //! | `roots` | detects divergence between replicas' logs |
@@ -14,6 +15,7 @@
 
 pub(crate) mod checkpoint;
 pub(crate) mod current_ledger;
+pub(crate) mod draws;
 pub(crate) mod members;
 #[cfg(test)]
 mod openraft_suite;

@@ -12,6 +12,7 @@ use crate::decision_log::log_size_and_root;
 use crate::raft_log::types::{LogId, SnapshotMeta};
 use crate::snapshots::{SnapshotFile, Snapshots};
 use crate::state::current_ledger::CurrentLedger;
+use crate::state::draws::OwnDraws;
 use crate::state::members::Members;
 use crate::state::roots::{RecentRoots, RootComparison};
 use crate::storage::blocking::Blocking;
@@ -20,6 +21,7 @@ use crate::storage::blocking::Blocking;
 #[derive(Debug)]
 pub(crate) struct Replica {
     pub(crate) ledger: CurrentLedger,
+    pub(crate) own_draws: OwnDraws,
     /// Raft entries applied: the index of the last one plus one.
     pub(crate) applied: watch::Sender<u64>,
     /// Number of entries in the decision log.
@@ -54,6 +56,7 @@ impl Replica {
             members: watch::channel(Members::default()).0,
             log_size: watch::channel(size).0,
             ledger: CurrentLedger::new(ledger, last_applied),
+            own_draws: OwnDraws::default(),
             decision_log: Arc::new(decision_log),
             snapshots,
             blocking,

@@ -83,7 +83,7 @@ impl StateMachine {
         StateMachine::new(Arc::new(replica), content).unwrap()
     }
 
-    fn apply_payload(&mut self, payload: Payload) -> io::Result<EntryOutcomes> {
+    async fn apply_payload(&mut self, payload: Payload) -> io::Result<EntryOutcomes> {
         match payload {
             EntryPayload::Blank => {
                 self.replica.ledger.update(self.last_applied, |_| ());
@@ -107,7 +107,7 @@ impl StateMachine {
                 })?;
                 // `mutant!` injects a deliberate bug for mutation testing. Production uses `commands` as is.
                 #[allow(clippy::redundant_locals, reason = "redundant only in builds without mutants")]
-                let commands = portcullis_domain::mutant!(
+                let commands: Vec<_> = portcullis_domain::mutant!(
                     OrderOfItsOwn,
                     // Hash map iteration order is nondeterministic.
                     (0..)
@@ -117,8 +117,13 @@ impl StateMachine {
                         .collect(),
                     commands,
                 );
+                let replica = &self.replica;
+                let draws = replica
+                    .own_draws
+                    .verify(replica.blocking, &replica.ledger, &commands)
+                    .await;
                 let apply = |ledger: &mut Ledger| {
-                    let (outcomes, leaves) = ledger.apply_all(commands);
+                    let (outcomes, leaves) = ledger.apply_all_with_draws(commands, &draws);
                     self.replica.decision_log.append(HashedLeaf::split_batch(leaves));
                     (outcomes, log_size_and_root(ledger))
                 };
@@ -179,7 +184,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
             let (entry, responder) = item?;
             self.check_consecutive(entry.index())?;
             self.last_applied = Some(entry.log_id());
-            let response = self.apply_payload(entry.payload)?;
+            let response = self.apply_payload(entry.payload).await?;
             commands_since_yield += response.outcomes.len().max(1);
             if let Some(responder) = responder {
                 waiting.push((responder, response));

@@ -13,11 +13,13 @@ use crate::base::id::{CommandNo, Digest, InspectionNo};
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::ledger::validation::check_reason;
 use crate::ledger::{Decision, Ledger};
+use crate::log::command::{ClusterCommand, Command, CommandBody};
 use crate::log::event::Event;
 use crate::log::outcome::Answer;
 use crate::screening::fusion::{FusionRule, Reason, applicable_requirements};
 use crate::screening::inspection::{Inspection, Ruling, Stage};
 use crate::screening::policy::{Policy, Tier};
+use crate::screening::selection::draw::{UnverifiedDraw, VerifiedDraws};
 use crate::screening::selection::{
     CERTAIN_PPM, Channel, Controls, Draw, Ground, HITS_MAX, Selection, SelectionInputs, SelectionPolicy, TraderHistory,
     draw, manifest_risk, risk_with_indicators,
@@ -105,6 +107,23 @@ impl Ledger {
             .then(|| draw::input(&case.equipment, case.no))
     }
 
+    /// Returns the proof that applying `command` to this state may have to verify.
+    pub fn draw_to_verify(&self, command: &Command) -> Option<UnverifiedDraw> {
+        let CommandBody::Cluster(ClusterCommand::Select { inspection, inputs, .. }) = &command.body else {
+            return None;
+        };
+        self.unverified_draw(self.inspection(*inspection)?, inputs)
+    }
+
+    fn unverified_draw(&self, case: &Inspection, inputs: &SelectionInputs) -> Option<UnverifiedDraw> {
+        Some(UnverifiedDraw {
+            key: self.draw_key()?.public,
+            equipment: case.equipment.clone(),
+            visit: case.no,
+            proof: inputs.proof?,
+        })
+    }
+
     /// Whether a `Select` command with these inputs would change anything.
     pub fn would_select(&self, case: &Inspection, inputs: &SelectionInputs) -> bool {
         (self.awaits_selection(case) && !self.defers_selection(case))
@@ -157,6 +176,7 @@ impl Ledger {
         no: InspectionNo,
         expected_version: CommandNo,
         inputs: &SelectionInputs,
+        draws: &VerifiedDraws,
     ) -> Result<Decision, Refusal> {
         let case = self.require_inspection(no)?;
         if case.version != expected_version {
@@ -168,7 +188,8 @@ impl Ledger {
             );
             return refuse(RefusalReason::StalePlan, "expect", detail);
         }
-        match self.selection_for(case, inputs)? {
+        let verified_draw = self.unverified_draw(case, inputs).and_then(|draw| draws.get(&draw));
+        match self.selection_with_draw(case, inputs, verified_draw)? {
             Some(event) => Decision::event(event),
             None => Decision::no_change(Answer::Done),
         }

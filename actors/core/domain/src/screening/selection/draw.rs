@@ -3,6 +3,7 @@
 //! Each key and input yield exactly one output, which is unpredictable without the secret key and verifiable with the
 //! public key.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use curve25519_dalek::edwards::CompressedEdwardsY;
@@ -20,6 +21,8 @@ use crate::freight::equipment::EquipmentId;
 
 /// The `suite_string` of RFC 9381, section 5.5.
 const SUITE: u8 = 3;
+/// Bounds [`VerifiedDraws`], in which a draw stays if it is never proposed. The oldest visits are evicted first.
+const CACHED_DRAWS_MAX: usize = 4096;
 
 /// The domain separators of the RFC's hashes.
 #[derive(Clone, Copy)]
@@ -62,11 +65,24 @@ impl SecretKey {
         proof.encode_to_pi().try_into().expect("a proof has 80 bytes")
     }
 
-    /// Returns a function that computes the same proofs as [`Self::prove`], for many inputs.
+    /// Returns a function that makes the draw of a container's visit. The result needs no verification, because a
+    /// proof that was computed with the secret key is always valid.
+    pub fn prover(&self) -> impl Fn(&EquipmentId, InspectionNo) -> VerifiedDraw + Clone + use<> {
+        let (key, prove) = (self.public(), self.prover_with_output());
+        move |equipment: &EquipmentId, visit: InspectionNo| {
+            let (proof, output) = prove(&input(equipment, visit));
+            VerifiedDraw {
+                equipment: equipment.clone(),
+                draw: Draw::from_output(key, visit, proof, &output),
+            }
+        }
+    }
+
+    /// Returns a function that computes the same proofs as [`Self::prove`], each with the output that [`verify`] returns.
     ///
     /// Follows section 5.1. Unlike the library, it derives the public key once and compresses points together. All
     /// arithmetic on the secret scalar `x` and the nonce `k` must take constant time.
-    pub fn prover(&self) -> impl Fn(&[u8]) -> Proof + use<> {
+    fn prover_with_output(&self) -> impl Fn(&[u8]) -> (Proof, [u8; 64]) + Clone + use<> {
         let (key, expanded): (PublicKey, [u8; 64]) = (self.public(), Sha512::digest(self.0).into());
         let x = Scalar::from_bytes_mod_order(clamp_integer(std::array::from_fn(|at| expanded[at])));
         move |input: &[u8]| {
@@ -75,14 +91,16 @@ impl SecretKey {
             let nonce = Sha512::new_with_prefix(&expanded[32..]).chain_update(encoded_h.0);
             let nonce: [u8; 64] = nonce.finalize().into();
             let k = Scalar::from_bytes_mod_order_wide(&nonce);
-            let [gamma, u, v] = EdwardsPoint::compress_batch(&[x * h, EdwardsPoint::mul_base(&k), k * h]);
+            let gamma = x * h;
+            let [gamma, u, v, output] =
+                EdwardsPoint::compress_batch(&[gamma, EdwardsPoint::mul_base(&k), k * h, gamma.mul_by_cofactor()]);
             let challenge = hash(HashPurpose::Challenge, &[&key, &encoded_h.0, &gamma.0, &u.0, &v.0]);
             let c = Scalar::from(u128::from_le_bytes(std::array::from_fn(|at| challenge[at])));
             let mut proof = [0_u8; 80];
             proof[..32].copy_from_slice(&gamma.0);
             proof[32..48].copy_from_slice(&challenge[..16]);
             proof[48..].copy_from_slice((k + c * x).as_bytes());
-            proof
+            (proof, hash(HashPurpose::Output, &[&output.0]))
         }
     }
 }
@@ -160,17 +178,84 @@ impl Draw {
     /// Derives the draw from a proof. Returns `None` if the proof is invalid.
     pub fn from_proof(key: PublicKey, equipment: &EquipmentId, visit: InspectionNo, proof: Proof) -> Option<Self> {
         let output = verify(&key, &input(equipment, visit), &proof)?;
+        Some(Self::from_output(key, visit, proof, &output))
+    }
+
+    fn from_output(key: PublicKey, visit: InspectionNo, proof: Proof, output: &[u8; 64]) -> Self {
         let uniform = |start: usize| {
             let number = u64::from_be_bytes(std::array::from_fn(|at| output[start + at]));
             u32::try_from(number % u64::from(CERTAIN_PPM)).unwrap_or(0)
         };
-        Some(Self {
+        Self {
             key,
             visit,
             proof,
             lot: uniform(0),
             tie: uniform(8),
+        }
+    }
+}
+
+/// A proof that has yet to be verified, with everything that its verification depends on.
+#[derive(Debug, Clone)]
+pub struct UnverifiedDraw {
+    pub(crate) key: PublicKey,
+    pub(crate) equipment: EquipmentId,
+    pub(crate) visit: InspectionNo,
+    pub(crate) proof: Proof,
+}
+
+impl UnverifiedDraw {
+    /// Returns `None` if the proof is invalid.
+    pub fn verify(&self) -> Option<VerifiedDraw> {
+        Some(VerifiedDraw {
+            equipment: self.equipment.clone(),
+            draw: Draw::from_proof(self.key, &self.equipment, self.visit, self.proof)?,
         })
+    }
+}
+
+/// A draw whose proof is valid. It can be obtained only by verifying or proving, and has no encoding, so it never comes
+/// from another process.
+#[derive(Debug, Clone)]
+pub struct VerifiedDraw {
+    equipment: EquipmentId,
+    draw: Draw,
+}
+
+impl VerifiedDraw {
+    /// Returns the proof.
+    pub fn proof(&self) -> Proof {
+        self.draw.proof
+    }
+}
+
+/// A cache of verification results. It saves time and cannot change a result, because a draw is found only by exactly
+/// the key, container, visit and proof that it was verified with.
+#[derive(Debug, Default)]
+pub struct VerifiedDraws(BTreeMap<InspectionNo, VerifiedDraw>);
+
+impl VerifiedDraws {
+    /// Returns the result of verifying `unverified`, if it is known.
+    pub(crate) fn get(&self, unverified: &UnverifiedDraw) -> Option<&Draw> {
+        let VerifiedDraw { equipment, draw } = self.0.get(&unverified.visit)?;
+        ((draw.key, equipment, draw.proof) == (unverified.key, &unverified.equipment, unverified.proof)).then_some(draw)
+    }
+
+    /// Like [`Self::get`], but removes the draw from the cache.
+    pub fn take(&mut self, unverified: &UnverifiedDraw) -> Option<VerifiedDraw> {
+        self.get(unverified)?;
+        self.0.remove(&unverified.visit)
+    }
+}
+
+impl Extend<VerifiedDraw> for VerifiedDraws {
+    fn extend<T: IntoIterator<Item = VerifiedDraw>>(&mut self, draws: T) {
+        self.0
+            .extend(draws.into_iter().map(|verified| (verified.draw.visit, verified)));
+        while self.0.len() > CACHED_DRAWS_MAX {
+            self.0.pop_first();
+        }
     }
 }
 
@@ -220,11 +305,36 @@ mod tests {
     fn the_prover_computes_the_same_proofs_as_the_library() {
         for byte in 0..64 {
             let secret = SecretKey([byte; 32]);
-            let prove = secret.prover();
+            let prove = secret.prover_with_output();
             for len in [0, 1, 40, 200] {
                 let input = vec![byte; len];
-                assert_eq!(prove(&input), secret.prove(&input));
+                let (proof, output) = prove(&input);
+                assert_eq!(proof, secret.prove(&input));
+                assert_eq!(verify(&secret.public(), &input, &proof), Some(output));
             }
+        }
+    }
+
+    #[test]
+    fn a_cached_draw_is_found_only_by_what_it_was_verified_with() {
+        let (secret, equipment, visit) = (SecretKey([7; 32]), "MSKU1234565".parse().unwrap(), InspectionNo(5));
+        let verified = secret.prover()(&equipment, visit);
+        let same = UnverifiedDraw {
+            key: secret.public(),
+            equipment,
+            visit,
+            proof: verified.proof(),
+        };
+        let mut cache = VerifiedDraws::default();
+        cache.extend([verified]);
+        assert_eq!(cache.get(&same), Some(&same.verify().unwrap().draw));
+        let mut others: [UnverifiedDraw; 4] = std::array::from_fn(|_| same.clone());
+        others[0].key = SecretKey([8; 32]).public();
+        others[1].equipment = "TEMU3412100".parse().unwrap();
+        others[2].visit = InspectionNo(6);
+        others[3].proof[79] ^= 1;
+        for other in others {
+            assert!(cache.get(&other).is_none() && other.verify().is_none(), "{other:?}");
         }
     }
 
