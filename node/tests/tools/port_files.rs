@@ -66,7 +66,7 @@ async fn each_change_moves_the_wait_the_expected_way_on_the_same_containers() {
         ("--add-lane", "1", true),
         ("--hours", "1=Mo-Sa 06:00-22:00", true),
         ("--open", "2", true),
-        ("--open", "2=Sa 08:00..18:00", true),
+        ("--open", "2=We 06:00..08:00", true),
         ("--close", "1", false),
         ("--close", "1=We 09:00..15:00", false),
         ("--scanned", "60", false),
