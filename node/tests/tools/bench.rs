@@ -271,7 +271,7 @@ async fn etcd_is_measured_in_the_same_run_where_it_is_installed() {
     }
     let short_run_args = [
         "--seconds",
-        "1",
+        "4",
         "--rounds",
         "2",
         "--warm-up",
