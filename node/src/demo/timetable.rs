@@ -3,6 +3,7 @@
 //! Only the share that is scanned is announced.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -33,8 +34,11 @@ const FEWEST_DAYS: u8 = 2;
 const QUARTER_HOUR_MS: u64 = 15 * 60_000;
 /// The cluster refuses closures that end much later.
 const CALENDAR_MS: u64 = 365 * 24 * 3_600_000;
-/// Concurrent announcements share commits, and the outlook is incomplete until the first day's are in.
-const ANNOUNCEMENTS_IN_FLIGHT: usize = 128;
+/// Concurrent announcements share commits, but many more would starve the lanes of a busy machine.
+const ANNOUNCEMENTS_IN_FLIGHT: usize = 32;
+/// The outlook is incomplete until the first day is announced, and a party's name takes a durable write of its own.
+/// Containers that are ready in this time after the start therefore name no parties.
+const NAMELESS_MS: Range<u64> = 3_600_000..OUTLOOK_MS;
 /// Long enough for all of them on a busy machine, where early retries would only add work.
 const ANNOUNCEMENT_TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -197,17 +201,20 @@ impl PortTimetable {
         announcement.terminal = arrival.terminal.clone();
         (announcement.ready_at, announcement.due_at) = (Some(container.ready_at), container.due_at);
         announcement.priority = container.priority;
+        let mut manifest = Manifest::clone(&announcement.manifest);
+        if NAMELESS_MS.contains(&visit.ready_after_ms) {
+            manifest.parties.clear();
+        }
         let special = self.special_sensors.iter().enumerate();
         for (position, sensor) in special.filter(|(_, sensor)| container.needs.contains(sensor)) {
-            let mut manifest = Manifest::clone(&announcement.manifest);
             manifest.goods.push(GoodsItem {
                 sequence: manifest.goods.len() as u32 + 1,
                 commodity_code: marker_code(position).into(),
                 description: format!("Cargo that needs the sensor {sensor}").into(),
                 ..GoodsItem::default()
             });
-            announcement.manifest = manifest.into();
         }
+        announcement.manifest = manifest.into();
         visit
     }
 }

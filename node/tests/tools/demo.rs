@@ -128,7 +128,7 @@ async fn outlook_agrees_with_the_real_run_of_the_small_ports_peak() {
 #[ignore = "slow: demo"]
 async fn default_port_has_healthy_lanes_and_a_peak_whose_remedy_works() {
     let dir = tempfile::tempdir().unwrap();
-    let demo = Demo::start(dir.path(), &["--nodes", "1", "--speed", "6"]).await;
+    let demo = Demo::start(dir.path(), &["--nodes", "1", "--speed", "1"]).await;
     let run = async |line: &str| {
         let arguments = line.split(' ').chain(["--endpoint", &demo.endpoints[0], "-o", "json"]);
         portcullis(&Vec::from_iter(arguments), DEMO_TIMEOUT).await.ok_json()
@@ -144,15 +144,18 @@ async fn default_port_has_healthy_lanes_and_a_peak_whose_remedy_works() {
     .await;
 
     let outlook = async || run("lane outlook --terminal T1").await["terminals"][0].take();
-    let missed = |outlook: &Value| outlook["missed_count"]["likely"].as_u64().unwrap_or(0);
-    let before = eventually("the outlook knows the day's traffic", async || {
-        let outlook = outlook().await;
-        let is_complete = outlook["expected"].as_u64() > Some(1_200) && missed(&outlook) > 0;
-        is_complete
-            .then(|| outlook.clone())
-            .ok_or(outlook["expected"].to_string())
-    })
-    .await;
+    let missed = |outlook: &Value| outlook["missed_count"]["likely"].as_u64().unwrap();
+    // A slow machine takes long to announce the morning, so the deadline restarts with any progress.
+    let mut before = Value::Null;
+    while before["expected"].as_u64() < Some(1_200) {
+        before = eventually("more containers are announced", async || {
+            let outlook = outlook().await;
+            let has_grown = outlook["expected"].as_u64() > before["expected"].as_u64();
+            has_grown.then_some(outlook).ok_or(before["expected"].to_string())
+        })
+        .await;
+    }
+    assert!(missed(&before) > 0, "{}", before["missed_count"]);
     assert_eq!(before["remedies"][0]["lane"], 8, "{}", before["remedies"]);
     run("lane open 8 --reason peak").await;
     assert_eq!(missed(&outlook().await), 0);
