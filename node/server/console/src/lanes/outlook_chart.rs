@@ -118,14 +118,17 @@ pub(super) fn comparison(
 
 /// Marks the past, the vessels' arrivals and the first missed deadline.
 fn markers(outlook: &pb::TerminalOutlook, timeline: Timeline) -> Markup {
-    let mut free_from = 0.0;
-    let mut vessels = Vec::new();
-    for vessel in &outlook.vessels {
+    // If labels would overlap, the larger vessel gets its own.
+    let mut largest_first = Vec::from_iter(&outlook.vessels);
+    largest_first.sort_by_key(|vessel| std::cmp::Reverse(vessel.containers));
+    let (mut vessels, mut label_starts) = (Vec::new(), Vec::<f64>::new());
+    for vessel in largest_first {
         let position = timeline.position(vessel.arrives_at_ms);
         let label_start = position.min(100.0 - VESSEL_LABEL_WIDTH);
-        let has_room = label_start >= free_from;
+        let mut distances = label_starts.iter().map(|other| (other - label_start).abs());
+        let has_room = distances.all(|distance| distance >= VESSEL_LABEL_WIDTH);
         if has_room {
-            free_from = label_start + VESSEL_LABEL_WIDTH;
+            label_starts.push(label_start);
         }
         vessels.push((vessel, percent(position), has_room.then_some(position > label_start)));
     }
@@ -236,6 +239,12 @@ mod tests {
             ..Default::default()
         };
         outlook.lanes.extend([lane(1), lane(2)]);
+        outlook.vessels.push(pb::OutlookVessel {
+            name: "SMALL AND EARLIER".to_owned(),
+            arrives_at_ms: NOW + 8 * HOUR_MS,
+            containers: 6,
+            ..Default::default()
+        });
         outlook.vessels.push(pb::OutlookVessel {
             name: "CORAL TERN".to_owned(),
             arrives_at_ms: NOW + 9 * HOUR_MS,
