@@ -9,6 +9,7 @@ use portcullis_consensus::Consensus;
 use portcullis_domain::id::TerminalId;
 use portcullis_domain::ledger::{Ledger, Workload, WorkloadLane};
 use portcullis_planning::outlook::{Depth, Outlook, QueuePoint, Rehearsal};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
@@ -32,6 +33,16 @@ pub(crate) struct Played {
 
 type Latest = BTreeMap<(TerminalId, Depth), Arc<Played>>;
 
+/// Limits the requests that hold copies of the port's workloads.
+#[derive(Clone)]
+struct Admission(Arc<Semaphore>);
+
+impl Default for Admission {
+    fn default() -> Self {
+        Self(Arc::new(Semaphore::new(4)))
+    }
+}
+
 /// Clones share state.
 #[derive(Clone, Default)]
 pub(crate) struct Outlooks {
@@ -39,6 +50,7 @@ pub(crate) struct Outlooks {
     latest: Arc<tokio::sync::Mutex<Latest>>,
     /// Lets one tried change play at a time, beside the outlooks that the alarms need.
     trying: Arc<tokio::sync::Mutex<()>>,
+    admission: Admission,
     history: Arc<Mutex<BTreeMap<TerminalId, VecDeque<QueuePoint>>>>,
     endangered: Arc<Mutex<BTreeMap<TerminalId, u64>>>,
 }
@@ -64,6 +76,11 @@ impl Outlooks {
         });
         latest.insert(key, Arc::clone(&played));
         played
+    }
+
+    /// Admits a request that copies the port's workloads, until the result is dropped. Returns `None` if too many do.
+    pub(crate) fn admit(&self) -> Option<OwnedSemaphorePermit> {
+        Arc::clone(&self.admission.0).try_acquire_owned().ok()
     }
 
     /// Plays a workload for a comparison.

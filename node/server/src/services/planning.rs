@@ -140,6 +140,7 @@ impl PlanningService for GrpcServices {
         let rpc = RpcContext::from_request(&self.core, &request);
         let request = request.into_inner();
         let changes = decode_changes(request.changes).map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
+        let _admitted = self.outlooks.admit().ok_or_else(too_many_comparisons)?;
         let mut read = self
             .read_workloads(&rpc, request.consistency, &request.terminal)
             .await?;
@@ -187,6 +188,7 @@ impl PlanningService for GrpcServices {
                 &format!("must have 1 to {FILE_NAME_BYTES_MAX} bytes"),
             ));
         }
+        let _admitted = self.outlooks.admit().ok_or_else(too_many_comparisons)?;
         let mut read = self
             .read_workloads(&rpc, request.consistency, &request.terminal)
             .await?;
@@ -225,4 +227,9 @@ impl PlanningService for GrpcServices {
             applied: Some(encode_applied(&applied)),
         }))
     }
+}
+
+fn too_many_comparisons() -> Status {
+    let message = "this node is already trying several changes; try again in a few seconds";
+    portcullis_wire::status::not_applied("OVERLOADED", message, std::time::Duration::from_secs(2))
 }
