@@ -244,9 +244,10 @@ impl PersonalData {
     pub(crate) async fn get_record(&self, id: Digest) -> Result<Lookup<Record>, Status> {
         let (mut found, all_responded) = self.get_records(vec![id]).await?;
         match found.pop().unwrap_or(Lookup::Missing) {
-            Lookup::Missing if !all_responded => Err(unavailable(format!(
-                "record {id} is on no node that responds; start the nodes that are down, and retry"
-            ))),
+            Lookup::Missing if !all_responded => Err(unavailable(
+                // The id of the draw's key is the seed of the log's salts, so no message may name it.
+                "the record is on no node that responds; start the nodes that are down, and retry",
+            )),
             found => Ok(found),
         }
     }
