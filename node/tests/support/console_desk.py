@@ -86,7 +86,7 @@ def reefers_first(ana: Officer) -> None:
     ana.sees("#rules li", "3 h after it is ready")
     notice = {
         "context": {"source": "tos-1", "requestId": "reefer"},
-        "equipmentId": "CSQU3054383",
+        "equipmentId": "TCLU7654320",
         "terminal": "T1",
         "sizeType": "45R1",
         "vesselName": "Polar Dawn",

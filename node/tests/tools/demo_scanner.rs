@@ -41,7 +41,7 @@ async fn demo_screens_scans_from_http_lane_replay_and_watched_directory() {
     let [declaration, hidden] = ["declaration.xml", "hidden.png"].map(|name| format!("{ROOT}/docs/samples/{name}"));
     let policy = format!("{ROOT}/cluster-config/policies/x-ray-only.toml");
     run(&demo, &["policy", "activate", &policy, "--reason", "test"]).await;
-    run(&demo, &["announce", "--declaration", &declaration]).await;
+    run(&demo, &["announce", "--declaration", &declaration, "--ready", "+1d"]).await;
 
     let mut blocks = include_str!("../../../docs/reference/scanner-records.md").split("```");
     let request = blocks.find(|block| block.contains("curl http")).unwrap();
@@ -161,7 +161,7 @@ async fn a_streamed_image_cannot_be_used_again_over_either_transport() {
         .await["inspection"]
             .take()
     };
-    run(&demo, &["announce", "--declaration", &declaration]).await;
+    run(&demo, &["announce", "--declaration", &declaration, "--ready", "+1d"]).await;
     let original = replay(CONTAINER).await;
     assert!(original["conclusion"].is_object() && original["scans"][0].is_null());
 
@@ -172,7 +172,19 @@ async fn a_streamed_image_cannot_be_used_again_over_either_transport() {
         ["under_review", "before_referral"]
     );
 
-    run(&demo, &["announce", "--equipment", "CSQU3054383", "--goods", "tiles"]).await;
+    run(
+        &demo,
+        &[
+            "announce",
+            "--equipment",
+            "CSQU3054383",
+            "--goods",
+            "tiles",
+            "--ready",
+            "+1d",
+        ],
+    )
+    .await;
     let streamed = replay("CSQU3054383").await;
     assert_eq!(
         [&streamed["release_gate"][0]["kind"], &streamed["scans"][0]["flaw"]],

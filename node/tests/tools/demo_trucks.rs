@@ -112,7 +112,8 @@ fn listed_containers() -> Vec<String> {
 #[ignore = "slow: integrations"]
 async fn trucks_bring_announced_containers_and_test_numbers_pass_the_queue_on_every_voyage() {
     let dir = tempfile::tempdir().unwrap();
-    let demo = Demo::start(dir.path(), &["--nodes", "1", "--lanes", "3", "--speed", "30"]).await;
+    let arguments = ["--nodes", "1", "--lanes", "3", "--containers", "1", "--speed", "30"];
+    let demo = Demo::start(dir.path(), &arguments).await;
     let terminal = Terminal(channel(&demo.endpoints[0]));
     let listed = listed_containers();
     terminal.send_list(&listed).await;

@@ -206,7 +206,7 @@ async fn history_is_populated_and_practice_uses_only_cleared_scans() {
 async fn demo_supports_user_scans_image_review_and_a_detector_drill() {
     let dir = tempfile::tempdir().unwrap();
     let demo = Demo::start(dir.path(), &["--lanes", "3", "--containers", "20"]).await;
-    run(&demo, "", "announce --declaration SAMPLES/declaration.xml")
+    run(&demo, "", "announce --declaration SAMPLES/declaration.xml --ready +1d")
         .await
         .ok_json();
     let replay = "lane replay --lane 4 --container MSKU1234565 --image SAMPLES/honest.png --fast --key DEMO/keys";

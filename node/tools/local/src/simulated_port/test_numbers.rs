@@ -13,9 +13,12 @@ use super::officer::{examination_request, officer_context};
 use super::port::SimulatedPort;
 use super::watch::{follow_log, is_claim};
 
-/// `docs/integrating.md` lists these. The first is the example of the README.
+/// The container of the README and of the sample files. No rule selects it for a scan, because it could then not be
+/// replayed on a lane with fewer sensors.
+const EXAMPLE: &str = "CSQU3054383";
+/// `docs/integrating.md` lists these.
 const NUMBERS: [(&str, TestNumber); 5] = [
-    ("CSQU3054383", TestNumber::Released),
+    (EXAMPLE, TestNumber::Released),
     ("DEMU0000016", TestNumber::Released),
     ("DEMU0000021", TestNumber::Held),
     ("DEMU0000037", TestNumber::Revoked),
@@ -64,10 +67,14 @@ impl TestNumber {
 pub async fn serve_test_numbers(port: Arc<SimulatedPort>, first_entry: u64) -> anyhow::Result<()> {
     let first = pb::RuleDefinition {
         priority: PRIORITY,
-        ..rule("first", pb::Channel::Unspecified, |_| true)
+        ..rule("first", pb::Channel::Unspecified, |_, _| true)
     };
-    let scanned = rule("scanned", pb::Channel::Scan, |outcome| outcome != TestNumber::Held);
-    let held = rule("held", pb::Channel::Examination, |outcome| outcome == TestNumber::Held);
+    let scanned = rule("scanned", pb::Channel::Scan, |number, outcome| {
+        number != EXAMPLE && outcome != TestNumber::Held
+    });
+    let held = rule("held", pb::Channel::Examination, |_, outcome| {
+        outcome == TestNumber::Held
+    });
     for rule in [first, scanned, held] {
         let request = pb::AddRuleRequest {
             context: Some(demo_context(&rule.name)),
@@ -89,8 +96,10 @@ pub async fn serve_test_numbers(port: Arc<SimulatedPort>, first_entry: u64) -> a
     Ok(())
 }
 
-fn rule(name: &str, action: pb::Channel, applies_to: fn(TestNumber) -> bool) -> pb::RuleDefinition {
-    let numbers = NUMBERS.into_iter().filter(|(_, outcome)| applies_to(*outcome));
+fn rule(name: &str, action: pb::Channel, applies_to: fn(&str, TestNumber) -> bool) -> pb::RuleDefinition {
+    let numbers = NUMBERS
+        .into_iter()
+        .filter(|(number, outcome)| applies_to(number, *outcome));
     let numbers = Vec::from_iter(numbers.map(|(number, _)| number));
     pb::RuleDefinition {
         name: format!("test-numbers-{name}"),
