@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::Context;
+use anyhow::{Context, ensure};
 use portcullis_client::call;
 use portcullis_domain::id::Timestamp;
 use portcullis_proto::v1 as pb;
@@ -23,6 +23,8 @@ const PEAK_QUEUE_MIN: u64 = 10;
 const OUTLOOK_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long to wait for the devices to attach, and for the leader to record the time zone.
 const SETTLING_TIMEOUT: Duration = Duration::from_secs(15);
+/// An outlook that comes later than this after the first container may have missed the peak.
+const PREDICTION_DELAY_MAX_MS: u64 = 3_600_000;
 const MINUTE_MS: f64 = 60_000.0;
 
 /// Follows the predicted peaks in the decision log.
@@ -69,6 +71,11 @@ impl PeakWatch {
             }
             tokio::time::sleep(Duration::from_millis(100)).await;
         };
+        ensure!(
+            Timestamp(outlook.now_ms).millis_since(timetable.starts_at) <= PREDICTION_DELAY_MAX_MS,
+            "announcing took until {}, which is too late to predict the peak; lower --speed",
+            timetable.local_time(Timestamp(outlook.now_ms))
+        );
         let peaks = outlook.terminals.iter().filter_map(|terminal| {
             let containers = timetable.arrivals.iter().zip(plan.visits());
             let own = containers.filter(|(arrival, _)| arrival.terminal.as_str() == terminal.terminal);

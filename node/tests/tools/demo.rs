@@ -102,7 +102,7 @@ async fn outlook_agrees_with_the_real_run_of_the_small_ports_peak() {
     let dir = tempfile::tempdir().unwrap();
     let file = concat!(env!("CARGO_MANIFEST_DIR"), "/../cluster-config/ports/small.toml");
     // One node and simple images, so that a busy machine keeps up with the clock.
-    let options = "--until-done --speed 200 --nodes 1 --cargo blocks --port 0 -o json";
+    let options = "--until-done --speed 150 --nodes 1 --cargo blocks --port 0 -o json";
     let mut arguments = vec!["demo", file, "--dir", dir.path().to_str().unwrap()];
     arguments.extend(options.split(' '));
     let report = portcullis_with_timeouts(Timeouts::Long, &arguments, 2 * DEMO_TIMEOUT)
