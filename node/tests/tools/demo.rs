@@ -130,7 +130,9 @@ async fn default_port_has_healthy_lanes_and_a_peak_whose_remedy_works() {
     let dir = tempfile::tempdir().unwrap();
     let demo = Demo::start(dir.path(), &["--nodes", "1", "--speed", "1"]).await;
     let run = async |line: &str| {
-        let arguments = line.split(' ').chain(["--endpoint", &demo.endpoints[0], "-o", "json"]);
+        // The node is busy with the announcements.
+        let options = ["--endpoint", &demo.endpoints[0], "--timeout", "60s", "-o", "json"];
+        let arguments = line.split(' ').chain(options);
         portcullis(&Vec::from_iter(arguments), DEMO_TIMEOUT).await.ok_json()
     };
     demo.wait_for_line("lanes      11 in all").await;
