@@ -209,6 +209,7 @@ fn lane_queue_tile(outlook: &pb::GetOutlookResponse) -> Option<Tile> {
     let longest_wait_ms = terminals.iter().map(|terminal| terminal.longest_wait_ms).max()?;
     let total = |count: fn(&pb::TerminalOutlook) -> u64| terminals.iter().map(count).sum::<u64>();
     let missed = total(|terminal| terminal.missed_count.unwrap_or_default().likely);
+    let fewest_missed = total(|terminal| terminal.missed_count.unwrap_or_default().low);
     let overdue = total(|terminal| terminal.overdue.into());
     let left_over = total(|terminal| terminal.left_over.unwrap_or_default().likely);
     let clear_times = terminals.iter().filter_map(|terminal| terminal.clears_at_ms);
@@ -221,6 +222,7 @@ fn lane_queue_tile(outlook: &pb::GetOutlookResponse) -> Option<Tile> {
         alert: match (missed, overdue) {
             (0, 0) => None,
             (0, _) => Some(phrase!("outlook-overdue", count = overdue)),
+            _ if fewest_missed == 0 => Some(phrase!("outlook-may-miss", count = missed)),
             _ => Some(phrase!("outlook-will-miss", count = missed)),
         },
         details: html! {
@@ -518,7 +520,7 @@ mod tests {
             assert!(rendered.contains("<b>506</b>"), "{rendered}");
             assert_eq!(rendered.contains("attention"), missed > 0, "{rendered}");
             assert_eq!(
-                rendered.contains("14 deadlines will be missed"),
+                rendered.contains("14 deadlines are likely to be missed"),
                 missed > 0,
                 "{rendered}"
             );
