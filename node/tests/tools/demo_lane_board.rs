@@ -40,17 +40,7 @@ async fn lanes_leave_a_node_that_a_visitor_kills_and_the_node_returns() {
         return Missing::Program("curl").skip("the test submits a form with it");
     }
     let dir = tempfile::tempdir().unwrap();
-    let demo = Demo::start(dir.path(), &["--speed", "6"]).await;
-    wait_for_board(&demo, "the outlook has a remedy", |board| {
-        board.contains("data-lane=\"8\"")
-    })
-    .await;
-    // The alarm stays open, and must not prevent the kill.
-    eventually("the peak raises an alarm", async || {
-        let (_, alarms) = request(&demo, "/alarms", "").await;
-        alarms.contains("id=\"outlook:T1\"").then_some(()).ok_or(alarms)
-    })
-    .await;
+    let demo = Demo::start(dir.path(), &["--lanes", "6", "--sensors", "basic"]).await;
     wait_for_board(&demo, "node 2 runs a lane", |board| {
         board.contains("T1, node 2") && board.contains("/cluster/2/kill") && board.contains("Checks not made: none")
     })

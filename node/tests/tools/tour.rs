@@ -76,6 +76,8 @@ async fn tour_runs_from_scan_to_seizure_and_cleans_up() {
     let dir = scratch.path().join("tour");
     // Restore the command's defaults, which the `Demo` helper would override.
     options.extend(["--history", "36", "--speed", "6"]);
+    // Only the steps in the browser need the peak and three nodes.
+    options.extend(["--nodes", "1", "--lanes", "2"]);
     let demo = Demo::start(&dir, &options).await;
     let endpoint = demo.endpoints[0].clone();
     let substitute = |text: &str| {
