@@ -22,6 +22,7 @@ from reading_port import (
     SHEET,
     chromium,
     container_number,
+    eventually,
     keys,
     send,
     set_duty,
@@ -36,6 +37,8 @@ WIDTH, SCALE = 1040, 1.5
 WIDE = 1190
 # The top bar lists all its sections.
 DESKTOP = 1280
+# The vessel of cluster-config/ports/demo.toml.
+VESSEL_CONTAINERS = 400
 
 
 def person(demo: Demo, browser: Browser, name: str) -> Officer:
@@ -148,7 +151,6 @@ def supervision(album: Album, officer: Officer, supervisor: Officer) -> None:
     acknowledge_alarms(supervisor)
     for name, path, selectors in [
         ("approvals", "/queue?show=approvals", ["#approvals"]),
-        ("today", "/today", ["header.bar", "#today"]),
         ("queue", "/queue", ["header.bar", "#cases"]),
         ("search", "/search?q=coffee", ["header.bar", "#results tbody tr >> nth=5"]),
         ("reports", "/reports/kpi", ["article > h2", "article section [role=img][aria-label^=Chart]"]),
@@ -178,14 +180,27 @@ def reading(album: Album, demo: Demo, analyst: Officer) -> None:
     album.crop("reading-mode", page, ".station", margin=0)
 
 
+def vessel_containers(demo: Demo) -> int:
+    [terminal] = demo.read("PlanningService/GetOutlook", terminal="T1", brief=True)["terminals"]
+    return max((vessel["containers"] for vessel in terminal.get("vessels", [])), default=0)
+
+
+def first_pages(album: Album, demo: Demo, operator: Officer) -> None:
+    """The default demo, once its vessel is announced."""
+    eventually("the vessel is announced", lambda: vessel_containers(demo) >= VESSEL_CONTAINERS)
+    resize(operator, DESKTOP, 800)
+    wait_for(operator, "/lanes", "#lane-1", "Measured")
+    acknowledge_alarms(operator)
+    wait_for(operator, "/lanes", "main:has(.best) #lane-1", "Scanning")
+    album.crop("lanes", operator.page, "header.bar", "#lane-4", margin=0)
+    operator.visit("/today")
+    album.crop("today", operator.page, "header.bar", "#today", margin=6)
+
+
 def operations(album: Album, demo: Demo, operator: Officer) -> None:
     demo.run("cluster", "wait", "--timeout", "120s")
     wait_for(operator, "/cluster", "h1", "All 3 nodes are up")
     album.crop("cluster", operator.page, "h1", "main table")
-    resize(operator, DESKTOP, 800)
-    wait_for(operator, "/lanes", "#lane-3", "Scanning")
-    album.crop("lanes", operator.page, "header.bar", "#lane-3", margin=0)
-    resize(operator, WIDTH, 800)
     demo.run("drill", "run", "leader-lost", "--to", "reports")
     [report] = (demo.folder / "reports").glob("*leader-lost*.html")
     operator.page.goto(report.as_uri())
@@ -241,6 +256,9 @@ def main() -> None:
         supervision(album, officer, person(demo, browser, "officer-2"))
     with running_demo(program, "--nodes 1 --lanes 1 --containers 1") as demo, chromium(browser_program) as browser:
         reading(album, demo, person(demo, browser, "analyst-1"))
+    # At this speed, the lanes keep their rates on a busy machine.
+    with running_demo(program, "--speed 2") as demo, chromium(browser_program) as browser:
+        first_pages(album, demo, person(demo, browser, "operator"))
     with running_demo(program, "--lanes 3 --sensors basic") as demo, chromium(browser_program) as browser:
         operations(album, demo, person(demo, browser, "operator"))
     options = "--nodes 1 --lanes 3 --sensors basic --containers 1"
