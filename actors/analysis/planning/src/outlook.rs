@@ -184,7 +184,12 @@ pub(crate) fn has_scheduled_lane(workload: &Workload) -> bool {
 
 fn capacity_per_hour(lanes: &[WorkloadLane], at: Timestamp) -> u32 {
     let is_closed = |lane: &WorkloadLane| lane.closures.iter().any(|closure| closure.range().contains(&at));
-    let working = lanes.iter().filter(|lane| lane.obstacle.is_none() && !is_closed(lane));
+    let has_side_view = |lane: &WorkloadLane| lane.repaired.contains(&Modality::Radiography);
+    // Such a lane takes only what another lane has scanned, so it does not shorten a vessel's queue.
+    let only_rescans = |lane: &WorkloadLane| {
+        lane.repaired.contains(&Modality::RadiographyAbove) && !has_side_view(lane) && lanes.iter().any(has_side_view)
+    };
+    let working = (lanes.iter()).filter(|lane| lane.obstacle.is_none() && !is_closed(lane) && !only_rescans(lane));
     let per_hour: f64 = working.map(|lane| 3_600.0 / f64::from(lane.cycle_s.max(1))).sum();
     per_hour.round() as u32
 }

@@ -88,6 +88,18 @@ fn overloaded(other_lane: WorkloadLane) -> Workload {
 }
 
 #[test]
+fn lane_for_rescans_adds_no_capacity() {
+    let from_above = WorkloadLane {
+        working: vec![Modality::RadiographyAbove],
+        repaired: vec![Modality::RadiographyAbove],
+        ..lane(2, 60)
+    };
+    let capacity = |lanes| QueuePoint::current(&workload(lanes, [])).capacity_per_hour;
+    assert_eq!(capacity(vec![lane(1, 100), from_above.clone()]), 36);
+    assert_eq!(capacity(vec![from_above]), 60);
+}
+
+#[test]
 fn idle_port_has_no_queue_alarm_or_remedy() {
     let workload = workload(
         vec![lane(1, 60)],
