@@ -4,7 +4,8 @@ use std::fs::File;
 use std::io::Read as _;
 use std::path::Path;
 
-use portcullis_documents::table::{Row, Table};
+use portcullis_documents::table::devices::to_iso_time;
+use portcullis_documents::table::{Locale, Row, Table};
 
 use super::read::{VESSELS_MAX, find_terminal};
 use super::schema::{PER_HOUR_MAX, PortShape, VESSEL_CONTAINERS_MAX};
@@ -15,6 +16,7 @@ use crate::validator::Validator;
 
 const SHEET_BYTES_MAX: u64 = 16 << 20;
 const ARRIVALS_MAX: usize = 200_000;
+const TIME_COLUMNS: [&str; 3] = ["arrives", "ready", "due"];
 
 /// The layout of one kind of spreadsheet.
 struct SheetKind<Item> {
@@ -29,6 +31,8 @@ struct SheetKind<Item> {
 struct Cells<'a> {
     table: &'a Table,
     row: Row<'a>,
+    /// Whether the sheet's dates start with the day, if any of them shows it.
+    day_first: Option<bool>,
 }
 
 /// The name of a column, and what is wrong with its cell.
@@ -67,8 +71,13 @@ impl<Item> SheetKind<Item> {
                 return items;
             }
         };
+        let day_first = date_order(&table);
         for row in table.rows() {
-            let cells = Cells { table: &table, row };
+            let cells = Cells {
+                table: &table,
+                row,
+                day_first,
+            };
             match (self.convert)(port, &cells) {
                 Ok(item) => items.push(item),
                 Err(error) => {
@@ -88,12 +97,39 @@ impl<Item> SheetKind<Item> {
         if bytes.len() as u64 > SHEET_BYTES_MAX {
             return Err("the spreadsheet exceeds the limit of 16 MiB".to_owned());
         }
-        let table = Table::read(&bytes, self.required_columns).map_err(|error| error.to_string())?;
+        let columns = self.required_columns.join(", ");
+        let table = Table::read(&bytes, self.required_columns)
+            .map_err(|error| format!("{error}. The first row must name the columns {columns}"))?;
         match table.rows().count() {
             rows if rows > self.rows_max => Err(format!("it has {rows} rows, but only {} fit", self.rows_max)),
             _ => Ok(table),
         }
     }
+}
+
+/// Returns whether the dates of a sheet start with the day, if some can be read in only that order.
+fn date_order(table: &Table) -> Option<bool> {
+    let columns = Vec::from_iter(TIME_COLUMNS.into_iter().filter_map(|name| table.column(name)));
+    let mut proven = Vec::new();
+    for row in table.rows() {
+        let texts = columns.iter().map(|column| row.text(*column));
+        for text in texts.filter(|text| text.parse::<PortTime>().is_err()) {
+            let [day_first, month_first] = [true, false].map(|order| to_iso_time(text, order).is_some());
+            proven.extend((day_first != month_first).then_some(day_first));
+        }
+    }
+    Locale::default().day_first(proven)
+}
+
+/// Parses a time in a port file's forms, or in those of a spreadsheet program.
+fn parse_time(text: &str, day_first: Option<bool>) -> Result<PortTime, String> {
+    text.parse().or_else(|forms: &str| {
+        let [first, second] = [true, false].map(|order| to_iso_time(text, day_first.unwrap_or(order)));
+        if first != second {
+            return Err("the sheet does not show whether the day or the month is first; write 2027-03-01 06:00, or save it as .xlsx".to_owned());
+        }
+        first.and_then(|iso| iso.parse().ok()).ok_or_else(|| forms.to_owned())
+    })
 }
 
 impl Cells<'_> {
@@ -104,13 +140,14 @@ impl Cells<'_> {
     }
 
     fn time(&self, name: &'static str) -> Result<PortTime, CellError> {
-        self.parse(name, |text| text.parse::<PortTime>().map_err(str::to_owned))
+        self.parse(name, |text| parse_time(text, self.day_first))
     }
 
     fn count(&self, name: &'static str, max: u32) -> Result<u32, CellError> {
         // `Row::code` would read the thousands in `3.000` as 3.
         let text = self.table.column(name).map_or("", |column| self.row.text(column));
-        let count = text.parse().ok().filter(|count| (1..=max).contains(count));
+        let digits = text.replace(char::is_whitespace, "");
+        let count = digits.parse().ok().filter(|count| (1..=max).contains(count));
         count.ok_or_else(|| (name, format!("expected an integer from 1 to {max}, in digits only")))
     }
 
@@ -153,7 +190,7 @@ fn arrival(port: &PortFile, cells: &Cells<'_>) -> Result<ListedArrival, CellErro
         terminal: terminal.id.clone(),
         ready: cells.time("ready")?,
         cargo,
-        due: cells.parse("due", parse_deadline)?,
+        due: cells.parse("due", |text| parse_deadline(text, cells.day_first))?,
         is_selected: cells.parse("selected", |text| match text.to_lowercase().as_str() {
             "" => Ok(false),
             "yes" => Ok(true),
@@ -162,9 +199,9 @@ fn arrival(port: &PortFile, cells: &Cells<'_>) -> Result<ListedArrival, CellErro
     })
 }
 
-fn parse_deadline(text: &str) -> Result<Option<PortTime>, String> {
-    match text.parse::<PortTime>().ok().filter(|time| time.date().is_some()) {
-        None if !text.is_empty() => Err("expected a time such as \"2027-03-01 06:00\", or an empty cell".to_owned()),
+fn parse_deadline(text: &str, day_first: Option<bool>) -> Result<Option<PortTime>, String> {
+    match (!text.is_empty()).then(|| parse_time(text, day_first)).transpose()? {
+        Some(time) if time.date().is_none() => Err("expected a time with its date, or an empty cell".to_owned()),
         time => Ok(time),
     }
 }

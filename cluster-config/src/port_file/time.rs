@@ -51,7 +51,7 @@ impl FromStr for PortTime {
 
 impl PortTime {
     /// Returns its date, if it has one.
-    pub(super) fn date(self) -> Option<Date> {
+    pub fn date(self) -> Option<Date> {
         match self {
             Self::Once(at) => Some(at.date()),
             Self::Weekly { .. } => None,

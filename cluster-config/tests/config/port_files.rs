@@ -210,6 +210,19 @@ fn a_mistake_in_a_spreadsheet_is_reported_with_its_cell() {
 }
 
 #[test]
+fn a_sheet_from_a_french_spreadsheet_gives_the_same_vessels() {
+    let vessels = |rows: &str| {
+        let sheet = format!("terminal;arrives;containers;per_hour\n{rows}");
+        let port = load(&format!("vessels_file = \"sheet.csv\"\n{PORT}"), &sheet).unwrap();
+        Vec::from_iter(port.vessels.iter().map(|vessel| (vessel.arrives, vessel.containers)))
+    };
+    assert_eq!(
+        vessels("T1;11/01/2027 08:00;1\u{a0}200;50\nT1;13/01/2027 14h30;700;50\n"),
+        vessels("T1;2027-01-11 08:00;1200;50\nT1;2027-01-13 14:30;700;50\n")
+    );
+}
+
+#[test]
 fn too_many_lanes_or_containers_are_refused() {
     let lanes = String::from_iter((2..=201).map(|id| format!("[[lanes]]\nid = {id}\nterminal = \"T1\"\n")));
     let error = load(&format!("{PORT}{lanes}"), "").unwrap_err();

@@ -139,6 +139,19 @@ fn describe(scenario: &Scenario, timetable: &Timetable<'_>) -> String {
         terminal.absent_percent,
         format_minutes(terminal.service_standard_ms),
     );
+    let rates = timetable
+        .lanes
+        .iter()
+        .map(|lane| (3_600 / lane.cycle_s.max(1)).to_string());
+    text += &format!(" Its lanes scan {} an hour.", Vec::from_iter(rates).join(", "));
+    let vessels = scenario
+        .port
+        .vessels
+        .iter()
+        .filter(|vessel| vessel.terminal == terminal.id);
+    if let Some(date) = vessels.filter_map(|vessel| vessel.arrives.date()).max() {
+        text += &format!(" Its dated vessels end on {date}.");
+    }
     if timetable.left_out > 0 {
         text += &format!(
             " Vessels and listed containers outside these days: {}.",
