@@ -143,6 +143,9 @@ impl LaneActor {
             self.reject_arrival(DeviceReason::NotCalledUp, detail);
         } else if !lane.open {
             self.reject_arrival(DeviceReason::LaneClosed, format!("{} is closed to containers", self.id));
+        } else if !self.sensors_attached_or_expected() {
+            // Claiming the container again would keep it from the lanes that work.
+            self.reject_arrival(DeviceReason::LaneUnable, format!("{} has no sensor attached", self.id));
         } else {
             self.claim(ledger, case);
         }

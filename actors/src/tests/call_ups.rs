@@ -171,3 +171,17 @@ async fn lane_waits_longer_once_three_trucks_in_a_row_have_not_come() {
     port.arrive_after(8 * MINUTE_MS, fourth).await;
     port.cluster.wait_for_conclusion(fourth).await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_lane_without_sensors_returns_its_container_to_the_queue() {
+    let cluster = TestCluster::new();
+    cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
+    let _node = cluster.start_leader().await;
+    let no = cluster.announce("MSKU1234565");
+    let is_queued = |ledger: &Ledger| ledger.inspection(no).unwrap().stage == Stage::Queued;
+    cluster.wait_until("the queue", is_queued).await;
+    let mut controller = TestDevice::attach(&cluster, LANE, "controller-1").await;
+    controller.report_arrival(&cluster.case(no).equipment).await;
+    assert_eq!(controller.expect_refusal().await, DeviceReason::LaneUnable.to_string());
+    assert_eq!(cluster.case(no).stage, Stage::Queued);
+}
