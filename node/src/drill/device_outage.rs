@@ -194,11 +194,17 @@ impl DeviceOutage {
 
     /// Returns whether a container needed `sensor` for its release, and neither it nor a substitute has measured it.
     fn lacks_measurement(&self, case: &v1::Inspection, timeline: &[v1::Event], sensor: &String) -> bool {
-        let was_scanned_here =
-            case.passes > 0 && timeline.iter().rev().find_map(sent_to) == Some(self.target.lane.number);
+        let lane = &self.target.lane;
+        let passed_here = case.passes > 0 && timeline.iter().rev().find_map(sent_to) == Some(lane.number);
+        let was_scanned_here = passed_here || case.scans.iter().any(|scan| scan.scanner_lane == Some(lane.number));
+        let is_for_rescans = self
+            .rescan
+            .is_some_and(|rescan| sensor_name(rescan.with, "") == *sensor);
         let is_skipped = is_slow(sensor) && case.conclusion.as_ref().is_some_and(|it| it.stopped);
         // Without a declared mass, there is nothing to weigh against.
-        let is_due = was_scanned_here && !is_skipped && sensor != "weighbridge" && !self.target.device.is_installed;
+        let is_due = was_scanned_here && !is_skipped && !is_for_rescans && sensor != "weighbridge";
+        let is_laden = case.manifest.as_ref().is_none_or(|manifest| !manifest.empty);
+        let is_required = requires(case, sensor) || (may_require(case, sensor) && is_laden && lane.is_required(sensor));
         let substitute = self
             .rescan
             .filter(|rescan| sensor_name(rescan.makes_up_for, "") == *sensor);
@@ -206,19 +212,17 @@ impl DeviceOutage {
             sensor_name(item.modality, &item.sensor_kind) == *sensor
                 || substitute.is_some_and(|rescan| rescan.with == item.modality)
         };
-        (is_due || requires(case, sensor)) && !case.evidence.iter().any(counts)
+        (is_due || is_required) && !case.evidence.iter().any(counts)
     }
 
-    /// Checks that none of the lane's containers was released without a lost sensor, except by an officer.
+    /// Checks that none of the lane's containers was released without an endangered sensor, except by an officer.
     pub(super) fn check_releases(&self) -> Check {
         let mut released = self
             .cases()
             .filter(|(case, _)| is_released(case) && case.adjudications.is_empty());
         let violation = released.find_map(|(case, timeline)| {
-            let sensor = self
-                .lost_sensors
-                .iter()
-                .find(|it| self.lacks_measurement(case, timeline, it))?;
+            let mut sensors = self.target.endangered_sensors().into_iter();
+            let sensor = sensors.find(|it| self.lacks_measurement(case, timeline, it))?;
             Some(format!("{} was released without {sensor}", case.equipment_id))
         });
         let coverage = format!("containers followed from {}: {}", self.lane(), self.cases().count());
@@ -414,6 +418,30 @@ mod tests {
             ..Default::default()
         });
         assert!(rescanned.check_releases().passed, "the policy accepts the top view");
+    }
+
+    #[test]
+    fn a_failed_scanner_or_controller_must_not_cause_a_release_without_a_required_scan() {
+        let mut installed = lane(1, &[]);
+        installed.scanners.push(v1::LaneScanner {
+            name: "north".to_owned(),
+            sensors: vec![Radiography.into()],
+            ..v1::LaneScanner::default()
+        });
+        installed.duties.push(v1::DeviceDuty {
+            device: "north".to_owned(),
+            required_by_policy: true,
+            ..v1::DeviceDuty::default()
+        });
+        let port = PortLanes::new(vec![installed]);
+        for device in ["north", "controller"] {
+            let outage = DeviceOutage::new(port.device(&fault("lane-1", device)).unwrap());
+            let unscanned = v1::Inspection {
+                may_leave: Some(true),
+                ..v1::Inspection::default()
+            };
+            assert!(!with_case(outage, unscanned, &[]).check_releases().passed, "{device}");
+        }
     }
 
     #[test]

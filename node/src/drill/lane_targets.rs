@@ -17,8 +17,6 @@ pub(super) struct LaneDevice {
     pub(super) name: String,
     /// The names of its sensors, or [`CONTROLLER`].
     kinds: BTreeSet<String>,
-    /// Whether it is a scanner that writes files.
-    pub(super) is_installed: bool,
     pub(super) works: bool,
 }
 
@@ -64,13 +62,11 @@ impl PortLane {
                 Some(Kind::SensorKind(custom)) => custom.clone(),
                 Some(Kind::Controller(_)) | None => CONTROLLER.to_owned(),
             }]),
-            is_installed: false,
             works: state.node.is_some() && !state.absent.contains(&device.id),
         });
         let installed = state.scanners.iter().map(|scanner| LaneDevice {
             name: scanner.name.clone(),
             kinds: scanner.sensors.iter().map(|sensor| sensor_name(*sensor, "")).collect(),
-            is_installed: true,
             works: !matches!(
                 scanner.state(),
                 ScannerState::GatewaySilent | ScannerState::FolderUnreadable
@@ -100,6 +96,28 @@ impl PortLane {
         });
         let (lane, devices) = (self.number, list_or_none(devices));
         Err(format!("lane-{lane} has {problem} {wanted:?} (its devices: {devices})"))
+    }
+
+    fn duty(&self, device: &LaneDevice) -> Option<&v1::DeviceDuty> {
+        self.state.duties.iter().find(|duty| duty.device == device.name)
+    }
+
+    /// Returns whether a container on this lane stays until the device has measured it.
+    fn is_due(&self, device: &LaneDevice) -> bool {
+        self.duty(device).is_some_and(|duty| {
+            let may_be_skipped = !duty.required_by_policy && device.kinds.iter().any(|kind| is_slow(kind));
+            !duty.optional && duty.waived_until_ms.is_none() && !may_be_skipped
+        })
+    }
+
+    /// Returns whether the policy requires this sensor of the lane for all laden cargo that is scanned.
+    pub(super) fn is_required(&self, sensor: &String) -> bool {
+        // A duty does not say which of a scanner's several sensors is the required one.
+        let mut devices = self
+            .devices
+            .iter()
+            .filter(|it| it.kinds.len() == 1 && it.kinds.contains(sensor));
+        devices.any(|device| self.duty(device).is_some_and(|duty| duty.required_by_policy))
     }
 
     fn takes_work(&self) -> bool {
@@ -134,13 +152,7 @@ impl DeviceTarget {
     /// Fails if the device cannot be failed now, or if containers would be released without it.
     fn new(lane: &PortLane, wanted: &str) -> Result<Self, String> {
         let (lane, device) = (lane.clone(), lane.device(wanted)?.clone());
-        let duty = lane.state.duties.iter().find(|duty| duty.device == device.name);
-        let stops_containers = duty.is_some_and(|duty| {
-            let may_be_skipped = !duty.required_by_policy && device.kinds.iter().any(|kind| is_slow(kind));
-            !duty.optional && duty.waived_until_ms.is_none() && !may_be_skipped
-        });
-        // An installed scanner's records are screened even while it counts as failed.
-        let is_safe = stops_containers || device.is_installed || device.kinds.contains(CONTROLLER);
+        let is_safe = lane.is_due(&device) || device.kinds.contains(CONTROLLER);
         let (number, name) = (lane.number, &device.name);
         if !lane.state.open {
             Err(format!("lane-{number} is closed"))
@@ -160,6 +172,15 @@ impl DeviceTarget {
         let remaining = self.lane.working_sensors(Some(&self.device));
         let all = self.lane.working_sensors(None);
         all.difference(&remaining).map(|kind| (*kind).clone()).collect()
+    }
+
+    /// Returns the sensors whose measurements the failure endangers. Without its controller, a lane may miss any.
+    pub(super) fn endangered_sensors(&self) -> Vec<String> {
+        if !self.is_controller() {
+            return self.lost_sensors();
+        }
+        let due = self.lane.devices.iter().filter(|device| self.lane.is_due(device));
+        due.flat_map(|device| device.kinds.clone()).collect()
     }
 
     pub(super) fn is_controller(&self) -> bool {
@@ -309,6 +330,17 @@ pub(super) mod tests {
             ..v1::LaneScanner::default()
         });
         assert!(find(&lanes, "lane-1", "radiography").unwrap_err().contains("several"));
+        lanes[0].duties.push(v1::DeviceDuty {
+            device: "north".to_owned(),
+            optional: true,
+            ..v1::DeviceDuty::default()
+        });
+        assert!(
+            find(&lanes, "lane-1", "north")
+                .unwrap_err()
+                .contains("released without")
+        );
+        lanes[0].duties[1].optional = false;
         let north = PortLanes::new(lanes.to_vec()).device(&fault("lane-1", "north"));
         assert_eq!(north.unwrap().lost_sensors(), [""; 0], "the lane has another X-ray");
     }

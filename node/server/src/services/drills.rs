@@ -9,7 +9,6 @@ use portcullis_domain::detail;
 use portcullis_domain::drill::Drill;
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::{DeviceId, EntryNo, NodeId, Principal};
-use portcullis_domain::lane::DeviceKind;
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::outcome::{Refusal, RefusalReason};
 use portcullis_proto::v1 as pb;
@@ -234,15 +233,15 @@ fn check_plan(name: &str, plan: &str) -> Result<(), InvalidField> {
     }
 }
 
-/// Returns whether `device` is a lane's sensor that need not have measured a container before its release. A pass may
-/// end before its slow sensors have measured.
+/// Returns whether `device` is a sensor or an installed scanner that need not have measured a container before its
+/// release. A pass may end before its slow sensors have measured, and nothing waits for a failed scanner's record.
 fn releases_without(ledger: &Ledger, device: &DeviceId) -> bool {
-    let spec = ledger.lanes().find_map(|(_, lane)| lane.spec.device(device));
-    let Some(DeviceKind::Sensor(sensor)) = spec.map(|spec| spec.kind) else {
-        return false;
+    let mut devices = ledger.lanes().flat_map(|(lane, _)| ledger.measuring_devices(lane));
+    let may_be_skipped = |sensor: &Modality| {
+        matches!(sensor, Modality::Nqr | Modality::Trace) && !ledger.policy_requires_sensor(*sensor)
     };
-    let is_slow = matches!(sensor, Modality::Nqr | Modality::Trace);
-    !ledger.is_device_due(device) || (is_slow && !ledger.policy_requires_sensor(sensor))
+    let found = devices.find(|candidate| candidate.id == *device);
+    found.is_some_and(|found| !ledger.is_device_due(device) || found.sensors.iter().any(may_be_skipped))
 }
 
 fn decode_fault(fault: Option<pb::Fault>) -> Result<FaultEffect, InvalidField> {

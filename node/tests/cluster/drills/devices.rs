@@ -154,7 +154,7 @@ async fn a_failed_scanner_passes_only_if_there_is_work_and_another_lane_takes_it
     wait_for_alarm(&port, "scanner:north", None).await;
 }
 
-/// Three lanes that scan 36 containers an hour each, and a vessel that brings more.
+/// Three lanes that scan 36 containers an hour each, and a rush of trucks whose queue lasts over an hour.
 const BUSY_PORT: &str = r#"
 terminals = [{ name = "T1" }]
 lanes = [
@@ -162,7 +162,7 @@ lanes = [
     { id = 2, terminal = "T1", usual_pass_s = 100, sensors = ["radiography"] },
     { id = 3, terminal = "T1", usual_pass_s = 100, sensors = ["radiography"] },
 ]
-trucks = [{ terminal = "T1", hours = "24/7", per_hour = 180 }]
+trucks = [{ terminal = "T1", hours = "06:00-06:30", per_hour = 300 }]
 "#;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -180,6 +180,13 @@ async fn the_shipped_x_ray_drill_passes_on_live_lanes_while_telemetry_is_exporte
     let endpoint = ["--endpoint", &demo.endpoints[0]];
     let run = async |words: &[&str]| portcullis(&[words, &endpoint].concat(), DRILL_TIMEOUT).await;
 
+    eventually("the demo is past its start, and each lane has scanned", async || {
+        let listed = run(&["lane", "ls"]).await;
+        let lanes = serde_json::from_str::<Value>(&listed.stdout).map_err(|_| listed.stderr)?["lanes"].take();
+        let has_scanned = (0..3).all(|index| lanes[index]["scanned"].as_u64() >= Some(2));
+        has_scanned.then_some(()).ok_or(lanes.to_string())
+    })
+    .await;
     // Only the limits on the cluster's speed differ, so that the test may run on a busy machine.
     let shown = portcullis(&["drill", "show", SHIPPED, "-o", "json"], DEADLINE)
         .await
@@ -207,18 +214,21 @@ async fn the_shipped_x_ray_drill_passes_on_live_lanes_while_telemetry_is_exporte
     })
     .await;
 
-    run(&["lane", "optional", "lane-1-radiography", "--reason", "test"])
-        .await
-        .ok_json();
-    let optional = write_custom_drill(dir.path(), &NORTH_FAILS.replace("lane-3", "lane-1"));
-    let refused = run(&["drill", "run", &optional]).await;
-    assert_refused(&refused, "containers can be released without lane-1-radiography");
-    assert_node_refuses(&demo.endpoints[0], &optional, "lane-1-radiography").await;
+    let add_scanner = Vec::from_iter("scanner add north --terminal T1 --lane 9 --kind radiography".split(' '));
+    run(&add_scanner).await.ok_json();
+    let mut drill_file = String::new();
+    for (lane, device) in [("lane-1", "lane-1-radiography"), ("lane-9", "north")] {
+        run(&["lane", "optional", device, "--reason", "test"]).await.ok_json();
+        drill_file = write_custom_drill(dir.path(), &NORTH_FAILS.replace("lane-3", lane));
+        let refused = run(&["drill", "run", &drill_file]).await;
+        assert_refused(&refused, &format!("containers can be released without {device}"));
+    }
+    assert_node_refuses(&demo.endpoints[0], &drill_file, ["lane-1-radiography", "north"]).await;
     demo.interrupt().await;
 }
 
-/// Begins a drill without the command's checks, and asserts that the node itself refuses to fail `device`.
-async fn assert_node_refuses(endpoint: &str, drill_file: &str, device: &str) {
+/// Begins a drill without the command's checks, and asserts that the node itself refuses to fail these devices.
+async fn assert_node_refuses(endpoint: &str, drill_file: &str, devices: [&str; 2]) {
     let node = channel(endpoint);
     let begin = pb::BeginDrillRequest {
         context: Some(pb::RequestContext {
@@ -232,17 +242,19 @@ async fn assert_node_refuses(endpoint: &str, drill_file: &str, device: &str) {
     };
     wait_until_drill_can_start(&["slow-disks", "--endpoint", endpoint]).await;
     let applied = call(&node, &begin, DEADLINE).await.unwrap().applied.unwrap();
-    let fault = pb::SetFaultRequest {
-        drill: applied.entry.unwrap(),
-        fault: Some(pb::Fault {
-            kind: Some(pb::fault::Kind::FailedDevice(device.to_owned())),
-        }),
-        lasts_ms: 1_000,
-        number: 0,
-    };
-    eventually("the node knows the drill, and refuses the fault", async || {
-        let refusal = call(&node, &fault, DEADLINE).await.unwrap_err().message().to_owned();
-        refusal.contains("can be released without").then_some(()).ok_or(refusal)
-    })
-    .await;
+    for device in devices {
+        let fault = pb::SetFaultRequest {
+            drill: applied.entry.unwrap(),
+            fault: Some(pb::Fault {
+                kind: Some(pb::fault::Kind::FailedDevice(device.to_owned())),
+            }),
+            lasts_ms: 1_000,
+            number: 0,
+        };
+        eventually("the node knows the drill, and refuses the fault", async || {
+            let refusal = call(&node, &fault, DEADLINE).await.unwrap_err().message().to_owned();
+            refusal.contains("can be released without").then_some(()).ok_or(refusal)
+        })
+        .await;
+    }
 }
