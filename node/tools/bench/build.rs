@@ -10,7 +10,10 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     println!("cargo:rerun-if-changed={}", root.display());
     println!("cargo:rerun-if-env-changed=RUSTC");
     let descriptors = protox::compile(["etcd.proto"], [root])?;
-    tonic_prost_build::configure().build_server(false).bytes(".").compile_fds(descriptors)?;
+    tonic_prost_build::configure()
+        .build_server(false)
+        .bytes(".")
+        .compile_fds(descriptors)?;
 
     let compiler = std::env::var_os("RUSTC").ok_or("RUSTC is not set")?;
     let version = Command::new(compiler).arg("--version").output()?;
