@@ -26,6 +26,7 @@ const EXCEPTIONS: &[(&str, &str, &str)] = &[
     ("selector/hits.rs", "encode", "converts the server's `MatchedEntry`"),
     ("services/access_log.rs", "to_looks", "converts the entries of the server's access log"),
     ("services/access.rs", "explain", "evaluates the server's RBAC table"),
+    ("services/audit.rs", "encode_record", "converts portcullis-personal's `Record`"),
     ("services/cluster.rs", "describe_node", "reads live Raft and heartbeat state; wire encodes the ledger's record"),
     ("services/cluster.rs", "encode_stages", "converts portcullis-consensus's `CommitStages`"),
     ("services/documents/columns.rs", "choose_columns", "converts portcullis-documents's `ColumnPreview`"),

@@ -280,15 +280,9 @@ async fn live_and_offline_screening_identify_cobalt_with_or_without_a_declared_p
         let image = path_string(data.join("recorded/xray-original").join(image));
         let files = ["--n42", &n42_file, "--image", &image, "--size-type", "45G1"];
         let declaration = path_string(data.join(declaration));
-        let declaration_args = [
-            "--declaration",
-            &declaration,
-            "--equipment",
-            container,
-            "--ready",
-            "+1d",
-        ];
-        run_on_demo(&[&["announce"], &declaration_args[..]].concat()).await;
+        let declaration_args = ["--declaration", &declaration, "--equipment", container];
+        // The demo's trucks leave a container alone until it is ready.
+        run_on_demo(&[&["announce", "--ready", "+1d"], &declaration_args[..]].concat()).await;
         let replay = [
             "lane",
             "replay",

@@ -270,6 +270,9 @@ mod tests {
             let received = Arc::clone(&received);
             async move {
                 assert_eq!(request.headers()["authorization"], "Bearer secret");
+                if request.uri().path().ends_with("/GetLogin") {
+                    return Ok(Status::unimplemented("no logins").into_http());
+                }
                 let message = axum::body::to_bytes(axum::body::Body::new(request.into_body()), 100).await;
                 let mut received = received.lock().unwrap();
                 received.push(message.unwrap());

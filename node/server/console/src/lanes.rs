@@ -7,6 +7,7 @@ mod hosts;
 mod missed_checks;
 mod outlook;
 mod outlook_chart;
+pub(crate) mod suggestions;
 mod what_if;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,7 +21,7 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::device::Kind;
 use portcullis_proto::v1::rollout_service_client::RolloutServiceClient;
 
-pub(crate) use self::hosts::{may_kill, request_kill};
+pub(crate) use self::hosts::request_kill;
 use self::missed_checks::MissedChecks;
 pub(crate) use self::outlook::{OUTLOOK_METHOD, load_outlook};
 use crate::Backend;
@@ -60,7 +61,7 @@ async fn page(api: ApiClient, frame: Frame) -> Response {
         Ok((outlook, board, lanes)) => {
             let content = html! {
                 h1.vh { (title) }
-                (crate::suggestions::for_visitors(&frame))
+                (suggestions::for_visitors(&frame))
                 (notice((frame.query_param("done") == "remedy").then(|| say!("outlook-applied"))))
                 (outlook.unwrap_or_else(outlook::placeholder)) (what_if::folded_form(&frame, &lanes)) (board) (waivers)
             };

@@ -12,7 +12,7 @@
 //! | `formatting` | container numbers, times, probabilities and domain terms as the user sees them |
 //! | `login` | logging in and out |
 //! | `account`, `people` | the user's local account; account administration |
-//! | `first_steps`, `suggestions` | a new administrator's start page; what to try in the demo |
+//! | `first_steps` | a new administrator's start page |
 //! | `language` | localization; the messages are in `texts/` |
 //! | `training_report` | translates the worker's report for each reader |
 //! | `today`, `queue`, `case`, `cluster`, `policies`, `log`, `alarms` | one view each |
@@ -106,7 +106,6 @@ mod score_breakdown;
 mod search;
 mod selection;
 mod station;
-mod suggestions;
 mod targeting;
 mod today;
 mod training_report;

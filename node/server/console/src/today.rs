@@ -51,7 +51,7 @@ pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
             let content = html! {
                 header.page-head { h1 { (say!("today")) } span.m { (say!("today-trends")) } }
                 (rendered)
-                (crate::suggestions::for_officers(&frame))
+                (crate::lanes::suggestions::for_officers(&frame))
                 (crate::assets::script("/today.js"))
             };
             frame.page(View::Today, &say!("today"), "", &content)

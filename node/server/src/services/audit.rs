@@ -114,7 +114,10 @@ impl GrpcServices {
             let detail = format!("at most {MAX_COMMITMENTS} are allowed");
             return Err(status::invalid(&InvalidField::new("commitments", detail)));
         }
-        let commitments = requests.iter().map(parse_commitment).collect::<Result<Vec<_>, _>>()?;
+        let commitments = (requests.iter())
+            .map(|request| Some((request.entry, Digest(request.commitment[..].try_into().ok()?))))
+            .collect::<Option<Vec<_>>>()
+            .ok_or_else(|| invalid_commitment("expected 32 bytes"))?;
         let last_entry = requests.iter().map(|request| request.entry).max().unwrap_or(0);
         let size = ensure_log_size(&self.core, rpc, last_entry.saturating_add(1)).await?;
         let inspections = find_inspections(&self.core, &commitments).await?;
@@ -133,11 +136,6 @@ impl GrpcServices {
 
 fn invalid_commitment(detail: &str) -> Status {
     status::invalid(&InvalidField::new("commitment", detail))
-}
-
-fn parse_commitment(request: &pb::OpenCommitmentRequest) -> Result<(u64, Digest), Status> {
-    let id = <[u8; 32]>::try_from(&request.commitment[..]).map_err(|_| invalid_commitment("expected 32 bytes"))?;
-    Ok((request.entry, Digest(id)))
 }
 
 /// Returns the inspection number of each commitment, or 0 if it has none. Fails if an entry does not hold its

@@ -30,7 +30,7 @@ pub(super) fn is_working(status: &pb::GetStatusResponse, id: u64) -> bool {
 }
 
 /// Returns whether the user may kill the node. The node that serves the page is spared, so that the board stays live.
-pub(crate) fn may_kill(frame: &Frame, id: u64) -> bool {
+pub(super) fn may_kill(frame: &Frame, id: u64) -> bool {
     frame.is_simulated()
         && frame.may_call("DrillService/BeginDrill")
         && frame.status.nodes.len() >= 3

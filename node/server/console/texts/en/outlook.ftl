@@ -154,7 +154,7 @@ what-if-bad-period = The outlook covers the next 24 hours. Enter a period within
 what-if-closed = Close lane { $lane } { $period }
 what-if-added = Another lane with the rate, sensors and hours of lane { $lane }
 what-if-works = Lane { $lane } works { $hours }
-what-if-share = Scan { $percent } % of the announced containers that are not ready yet
+what-if-share = Scan { $percent } % of the expected containers that are not ready yet
 what-if-costs = { $count ->
     [one] Costs 1 deadline
    *[other] Costs { $count } deadlines

@@ -2,8 +2,9 @@
 
 use maud::{Markup, html};
 
+use super::hosts::may_kill;
+use super::outlook::OUTLOOK_METHOD;
 use crate::frame::Frame;
-use crate::lanes::{OUTLOOK_METHOD, may_kill};
 use crate::language::{phrase, say};
 
 /// Renders the first steps, above the lanes. It leaves out those that the user or the cluster cannot take.
