@@ -60,7 +60,7 @@ impl DeviceOutage {
     /// Records the state before the fault.
     pub(super) async fn prepare(members: &Members, target: DeviceTarget) -> Result<Self, Status> {
         let mut outage = Self::new(target);
-        let policy = members.read(&v1::GetPolicyRequest::default()).await?.policy;
+        let policy = members.read_patiently(&v1::GetPolicyRequest::default()).await?.policy;
         outage.rescan = policy.and_then(|policy| policy.look_again);
         let sample = outage.take_sample(members).await?;
         outage.start(sample);
@@ -102,7 +102,7 @@ impl DeviceOutage {
                 brief: true,
                 ..v1::GetOutlookRequest::default()
             };
-            self.record_outlook(&members.read(&request).await?);
+            self.record_outlook(&members.read_patiently(&request).await?);
         }
         Ok(())
     }
@@ -130,7 +130,7 @@ impl DeviceOutage {
             ..v1::ListInspectionsRequest::default()
         };
         loop {
-            let page = members.read(&request).await?;
+            let page = members.read_patiently(&request).await?;
             sample.log_size = page.read_point.map_or(0, |point| point.log_size);
             for case in &page.inspections {
                 match case.lane.or(case.instruction.and_then(|instruction| instruction.lane)) {
@@ -176,7 +176,7 @@ impl DeviceOutage {
                     view: v1::InspectionView::Full.into(),
                     ..v1::GetInspectionRequest::default()
                 };
-                *known = Some(members.read(&request).await?);
+                *known = Some(members.read_patiently(&request).await?);
             }
         }
         Ok(())

@@ -111,6 +111,16 @@ impl Members {
         Err(last_error)
     }
 
+    /// Like [`Self::read`], but asks the nodes up to three times, because a port at its peak can be slow for a moment.
+    pub(crate) async fn read_patiently<R: Call>(&self, request: &R) -> Result<R::Answer, Status> {
+        for _ in 0..2 {
+            if let Ok(response) = self.read(request).await {
+                return Ok(response);
+            }
+        }
+        self.read(request).await
+    }
+
     /// Returns the replication status of personal data.
     pub(crate) async fn personal_data_replication(&self) -> Result<v1::GetPersonalDataCopiesResponse, Status> {
         self.read(&v1::GetPersonalDataCopiesRequest {}).await
