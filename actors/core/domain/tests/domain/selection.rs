@@ -402,9 +402,11 @@ fn the_hash_of_an_entry_cannot_confirm_a_guess_at_its_content() {
     // The two ports differ only in the commitment, which no terminal or operator can read.
     let last_leaves = [0x56, 0x57].map(|byte| {
         let mut port = Port::without_budget(Version::NEWEST);
-        let (public, secret) = (SecretKey([8; 32]).public(), Digest([byte; 32]));
-        port.targeting("ada", TargetingCommand::ReplaceDrawKey { public, secret })
-            .unwrap();
+        let (own_key, secret) = (port.ledger.draw_key().unwrap().public, Digest([byte; 32]));
+        for public in [SecretKey([8; 32]).public(), own_key] {
+            port.targeting("ada", TargetingCommand::ReplaceDrawKey { public, secret })
+                .unwrap();
+        }
         let first = port.leaves.len();
         port.announce(CONTAINER, "DE");
         port.hold(CONTAINER).unwrap();

@@ -172,5 +172,5 @@ what-if-longest-queue = Longest queue
 what-if-left-over = Waiting after 24 hours
 what-if-containers = Containers to scan
 what-if-reason = Tried in the outlook
-what-if-announced = Nothing has been changed. This plays 24 hours with the queue and the announced containers: { $announced }, of which { $selected } need a lane as it is.
+what-if-announced = Nothing has been changed. This plays 24 hours with the queue and the expected containers: { $announced }, of which { $selected } need a lane as it is.
 what-if-assumptions = The ranges allow for lanes that are 10 % faster or slower, or 25 % until their rate is measured. No further lane breaks down, and nothing is scanned twice. A container without a deadline is due after { $standard }.
