@@ -44,6 +44,12 @@ impl Ledger {
         self.is_rule_active(Rule::DevicesAreDue) && self.is_device_due_ungated(device)
     }
 
+    /// Returns the salt of a new entry, once the log has a draw key.
+    pub(super) fn leaf_salt(&self, entry: EntryNo) -> Option<[u8; 16]> {
+        let key = self.draw_key().filter(|_| self.is_rule_active(Rule::LeavesAreSalted));
+        key.map(|key| key.leaf_salt(entry))
+    }
+
     /// Returns the ground of a scan that the budget granted with this probability.
     pub(super) fn budget_ground(&self, probability_ppm: u32) -> Ground {
         match self.is_rule_active(Rule::IndicatorsRankCargo) && probability_ppm < CERTAIN_PPM {

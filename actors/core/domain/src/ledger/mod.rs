@@ -80,7 +80,6 @@ use crate::base::codec::{canonical, from_bytes};
 use crate::base::detail::legacy::downgrade;
 use crate::base::id::{CommandNo, EntryNo, Epoch, Sequence, Timestamp};
 use crate::base::merkle::leaf_hash;
-use crate::base::version::Rule;
 use crate::log::command::{ClusterCommand, Command, CommandBody, ExternalBody, ExternalCommand};
 use crate::log::event::{Actor, Event, LEAF_MAX, Leaf};
 use crate::log::outcome::{Answer, Applied, Outcome, Refusal, RefusalReason};
@@ -410,13 +409,12 @@ impl Ledger {
     }
 
     fn new_leaf(&self, entry: EntryNo, actor: Actor, event: Event) -> Leaf {
-        let key = self.draw_key().filter(|_| self.is_rule_active(Rule::LeavesAreSalted));
         Leaf {
             number: self.command_no,
             at: self.now,
             actor,
             event: self.in_stored_form(event),
-            salt: key.map(|key| key.leaf_salt(entry)),
+            salt: self.leaf_salt(entry),
         }
     }
 
