@@ -242,7 +242,7 @@ impl VerifiedDraws {
         ((draw.key, equipment, draw.proof) == (unverified.key, &unverified.equipment, unverified.proof)).then_some(draw)
     }
 
-    /// Like [`Self::get`], but removes the draw from the cache.
+    /// Removes and returns the result of verifying `unverified`, if it is known.
     pub fn take(&mut self, unverified: &UnverifiedDraw) -> Option<VerifiedDraw> {
         self.get(unverified)?;
         self.0.remove(&unverified.visit)
