@@ -7,6 +7,8 @@ mod custody;
 mod events;
 #[cfg(test)]
 mod tests;
+#[cfg(test)]
+mod tests_golden;
 
 use std::collections::BTreeSet;
 

@@ -836,9 +836,57 @@ pub(crate) fn callers_for_command(body: &ExternalBody) -> Callers {
 mod tests {
     use std::collections::BTreeSet;
 
+    use portcullis_domain::codec::from_bytes;
+    use portcullis_domain::command::{Command, CommandBody, ExternalCommand};
     use prost::Message as _;
 
     use super::*;
+
+    /// Decodes a line of the domain's golden files, some of which hold only the body of a client's command.
+    fn golden_command(digits: &str) -> CommandBody {
+        let byte = |at| u8::from_str_radix(&digits[at..at + 2], 16).unwrap();
+        let bytes = Vec::from_iter((0..digits.len()).step_by(2).map(byte));
+        from_bytes::<Command>(&bytes)
+            .map(|command| command.body)
+            .unwrap_or_else(|_| {
+                CommandBody::External(ExternalCommand {
+                    source: "test".parse().unwrap(),
+                    request: "1".parse().unwrap(),
+                    principal: "test".parse().unwrap(),
+                    body: from_bytes(&bytes).unwrap(),
+                })
+            })
+    }
+
+    /// After an intended change, `PORTCULLIS_BLESS=1` rewrites the file.
+    #[test]
+    fn every_command_keeps_its_version_its_erasable_reason_and_its_roles() {
+        let root = env!("CARGO_MANIFEST_DIR");
+        let files = std::fs::read_dir(format!("{root}/../../actors/core/domain/tests/golden")).unwrap();
+        let files = files.map(|file| file.unwrap().path());
+        let mut lines = BTreeSet::new();
+        for file in files.filter(|file| file.to_string_lossy().ends_with("commands.hex")) {
+            for line in std::fs::read_to_string(&file).unwrap().lines() {
+                let (name, digits) = line.split_once(' ').unwrap();
+                let command = golden_command(digits);
+                let version = command.required_version();
+                let mut line = format!("{} {name} {version:?}", file.file_stem().unwrap().display());
+                if let CommandBody::External(mut external) = command {
+                    let callers = callers_for_command(&external.body);
+                    let is_erasable = external.body.erasable_reason_mut().is_some();
+                    line += &format!("{} {callers:?}", if is_erasable { " erasable" } else { "" });
+                }
+                lines.insert(line + "\n");
+            }
+        }
+        let (actual, path) = (String::from_iter(lines), format!("{root}/golden/commands.txt"));
+        if std::env::var_os("PORTCULLIS_BLESS").is_some() {
+            std::fs::write(&path, &actual).unwrap();
+        }
+        let golden = std::fs::read_to_string(&path).unwrap();
+        let changed = Vec::from_iter(actual.lines().filter(|line| !golden.contains(line)));
+        assert!(actual == golden, "{path} differs; new or changed: {changed:#?}");
+    }
 
     #[derive(Clone, PartialEq, prost::Message)]
     struct Files {
