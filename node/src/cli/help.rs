@@ -9,7 +9,7 @@ use crate::layout::Layout;
 /// A command's name and its summary of at most 26 characters.
 type Entry = (&'static str, &'static str);
 
-pub(super) const GROUPS: [(&str, &[Entry]); 6] = [
+pub(super) const GROUPS: [(&str, &[Entry]); 7] = [
     (
         "Getting started",
         &[
@@ -23,6 +23,22 @@ pub(super) const GROUPS: [(&str, &[Entry]); 6] = [
             ("whoami", "your name and roles"),
             ("completions", "tab completion for a shell"),
             ("errors", "explain a reason code"),
+        ],
+    ),
+    (
+        "Operators",
+        &[
+            ("lane", "plan, open and close lanes"),
+            ("alarm", "list, acknowledge, shelve"),
+            ("cluster", "nodes, backups, upgrades"),
+            ("backup", "back up now, or see status"),
+            ("drill", "rehearse failures"),
+            ("doctor", "check this machine"),
+            ("node", "run a node"),
+            ("worker", "run backups and training"),
+            ("config", "check a configuration"),
+            ("debug", "collect diagnostics"),
+            ("shell", "man pages and completions"),
         ],
     ),
     (
@@ -55,8 +71,6 @@ pub(super) const GROUPS: [(&str, &[Entry]); 6] = [
             ("policy", "decision policies"),
             ("risk", "manifest and image models"),
             ("commission", "train on a port's scans"),
-            ("sample-site", "sample data for commission"),
-            ("evaluate", "measure decision quality"),
             ("sharing", "other agencies' lists"),
         ],
     ),
@@ -73,23 +87,6 @@ pub(super) const GROUPS: [(&str, &[Entry]); 6] = [
         ],
     ),
     (
-        "Operators",
-        &[
-            ("cluster", "nodes, backups, upgrades"),
-            ("node", "run a node"),
-            ("lane", "open, close, define lanes"),
-            ("backup", "back up now, or see status"),
-            ("worker", "run backups and training"),
-            ("alarm", "list, acknowledge, shelve"),
-            ("config", "check a configuration"),
-            ("doctor", "check this machine"),
-            ("drill", "rehearse failures"),
-            ("debug", "collect diagnostics"),
-            ("bench", "benchmarks"),
-            ("shell", "man pages and completions"),
-        ],
-    ),
-    (
         "Integrators",
         &[
             ("announce", "announce containers"),
@@ -97,10 +94,27 @@ pub(super) const GROUPS: [(&str, &[Entry]); 6] = [
             ("webhook", "deliver events over HTTPS"),
             ("edi", "exchange EDIFACT files"),
             ("scanner", "connect installed scanners"),
-            ("device", "test a detector driver"),
             ("algorithm", "scans for other algorithms"),
         ],
     ),
+    (
+        "Tools for development",
+        &[
+            ("device", "test a detector driver"),
+            ("evaluate", "measure decision quality"),
+            ("sample-site", "sample data for commission"),
+            ("bench", "benchmarks"),
+        ],
+    ),
+];
+
+/// What each role runs on most days.
+const DAILY_COMMANDS: [(&str, &[&str]); 5] = [
+    ("Port operator", &["lane outlook", "lane close", "report shift"]),
+    ("Officer", &["queue", "show", "release", "hold place", "approvals"]),
+    ("Analyst", &["report", "rule add", "watchlist import"]),
+    ("Terminal", &["announce", "events tail"]),
+    ("SRE", &["status", "alarm ls", "drill run"]),
 ];
 
 const SHORT_HELP_FOOTER: &str = "\
@@ -108,9 +122,8 @@ Options:
   --endpoint URL     nodes to connect to; by default the demo on this machine
   --identity FILE    client certificate or session file
   -o table|json|csv  by default a table on a terminal and JSON in a pipe
-
 `portcullis COMMAND --help` explains a command.
-`portcullis --help` adds all options, examples and exit codes.";
+`portcullis --help` adds each role's daily commands, all options and exit codes.";
 
 /// Replaces clap's flat list of commands with a list grouped by role. clap itself cannot group commands.
 pub(super) fn with_grouped_commands(root: clap::Command) -> clap::Command {
@@ -147,7 +160,9 @@ fn long_help(root: &clap::Command) -> String {
         let about = root.find_subcommand(name).and_then(clap::Command::get_about);
         about.map(ToString::to_string).unwrap_or_default()
     };
-    let mut lines = vec!["Commands:".to_owned()];
+    let mut lines = vec!["Every day:".to_owned()];
+    lines.extend(DAILY_COMMANDS.map(|(role, commands)| format!(" {role:15}{}", commands.join(", "))));
+    lines.push("\nCommands:".to_owned());
     for (title, entries) in GROUPS {
         lines.push(format!(" {title}"));
         let rows: Vec<_> = entries.iter().map(|(name, _)| (*name, about(name))).collect();
@@ -179,6 +194,19 @@ mod tests {
         commands.sort_unstable();
         listed.sort_unstable();
         assert_eq!(listed, commands);
+    }
+
+    #[test]
+    fn every_daily_command_exists() {
+        for command in DAILY_COMMANDS.iter().flat_map(|(_, commands)| commands.iter()) {
+            let line = format!("portcullis {command} --help");
+            let result = Cli::command().try_get_matches_from(line.split(' '));
+            assert_eq!(
+                result.unwrap_err().kind(),
+                clap::error::ErrorKind::DisplayHelp,
+                "{line}"
+            );
+        }
     }
 
     #[test]

@@ -90,8 +90,9 @@ fn option_row(option: &Arg) -> String {
     let mut text = Vec::from_iter(option.is_required_set().then(|| "**Required.**".to_owned()));
     text.push(to_markdown(&help.to_string()).replace("\n\n", " "));
     if option.get_action().takes_values() {
+        let names_its_values = option.get_value_names().is_some_and(|names| names[0] == "yes|no");
         let mut values = option.get_possible_values();
-        values.retain(|value| !value.is_hide_set());
+        values.retain(|value| !value.is_hide_set() && !names_its_values);
         if values.iter().all(|value| value.get_help().is_some()) {
             for value in &values {
                 let help = value.get_help().unwrap().to_string();

@@ -37,7 +37,7 @@ Example:
         /// The target inspection.
         #[command(flatten)]
         target: SelectionTarget,
-        /// Reason, recorded in the log.
+        /// Reason, stored as an erasable note.
         #[arg(long, value_name = "TEXT")]
         reason: String,
         /// Request options.

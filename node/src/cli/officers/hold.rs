@@ -68,7 +68,7 @@ Examples:
         /// The bill and the agency.
         #[command(flatten)]
         scope: HoldScope,
-        /// Reason, recorded in the log.
+        /// Reason, stored as an erasable note.
         #[arg(long, value_name = "TEXT")]
         reason: String,
         /// Request options.

@@ -91,7 +91,7 @@ Example:
         inspection: String,
         /// Number of the hit, as `watchlist hits` shows it.
         hit: u32,
-        /// Reason, recorded in the log without the names of the parties or of the list entry.
+        /// Reason, stored as an erasable note without the names of the parties or of the list entry.
         #[arg(long)]
         reason: String,
         /// Request options.

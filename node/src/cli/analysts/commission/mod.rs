@@ -73,8 +73,8 @@ pub struct CommissionArgs {
     /// required even if the data has none.
     #[arg(long, value_name = "FILE")]
     pub base: Option<PathBuf>,
-    /// Do not require an X-ray image, so an impenetrable load or a scanner failure does not hold a container. An
-    /// external algorithm in the base policy stays required, and still holds the container in both cases.
+    /// Do not require an X-ray image, so the policy holds no container for lack of a usable one. A cluster still waits
+    /// for a due scanner, and needs two people for an opaque load. An external algorithm in the base policy stays required.
     #[arg(long, conflicts_with = "algorithm")]
     pub release_unseen: bool,
     /// External algorithm for X-ray images, to calibrate and add to the policy.

@@ -28,7 +28,7 @@ pub struct WithdrawCauseArgs {
     /// Watch list that was wrong. It is removed, and its open hits are dismissed.
     #[arg(long, value_name = "NAME")]
     list: Option<String>,
-    /// Reason, recorded in the log.
+    /// Reason, stored as an erasable note.
     #[arg(long, value_name = "TEXT")]
     reason: String,
     /// Request options.

@@ -32,7 +32,7 @@ use crate::output::Output;
 pub struct OrderNqrArgs {
     #[command(flatten)]
     target: TargetArg,
-    /// Goods to check, and the reason; recorded in the log.
+    /// Goods to check, and the reason; stored as an erasable note.
     #[arg(long, value_name = "TEXT")]
     reason: String,
     #[command(flatten)]
