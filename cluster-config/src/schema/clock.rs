@@ -30,8 +30,8 @@ table! {
         }
         pub(crate) time_zone: String {
             Text, Value("\"UTC\""),
-            "The port's IANA time zone, such as `Europe/Berlin`. The web console shows local time next to UTC; \
-             everything else is in UTC.",
+            "The port's IANA time zone, such as `Europe/Berlin`. The web console shows local time next to UTC. \
+             Lane calendars, EDIFACT times and e-mail use it too.",
         }
     }
 }

@@ -10,7 +10,7 @@ help-reading = Einen Scan auswerten
 help-deciding = Einen Fall entscheiden
     Übernehmen Sie den nächsten Fall. Er ist 15 Minuten für Sie reserviert.
     Prüfen Sie Überschrift, Bild, Waren und offene Freigabebedingungen. Befolgen Sie bei Strahlungsalarm zuerst die Sicherheitsanweisung.
-    Wählen Sie Entscheidung und Grund. Bemerkungen bleiben dauerhaft gespeichert; Namen gehören deshalb in einen Vermerk, der sich löschen lässt.
+    Wählen Sie Entscheidung und Grund.
     Wählen Sie „Prüfen und unterschreiben“, dann „Unterschreiben“. Manche Entscheidungen gelten erst, wenn eine zweite Person zustimmt.
 help-examining = Einen Container beschauen
     Öffnen Sie den Container in der Liste. Lesen Sie die Warnhinweise, und messen Sie die Luft, bevor Sie die Türen öffnen.

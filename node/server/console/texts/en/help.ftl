@@ -10,7 +10,7 @@ help-reading = Read a scan
 help-deciding = Decide a case
     Take the next case. It is yours for 15 minutes.
     Read the headline, the image, the goods and the open release conditions. After a radiation alarm, follow the safety instruction first.
-    Choose a decision and a reason. Remarks are kept for good, so put people's names in a note, which can be erased.
+    Choose a decision and a reason.
     Press Check and sign, then Sign. Some decisions take effect only when a second officer agrees.
 help-examining = Examine a container
     Open the container in the list. Read the safety warnings, and measure the air before you open the doors.

@@ -11,7 +11,7 @@ help-reading = Leer un escaneo
 help-deciding = Decidir un caso
     Tome el caso siguiente. Es suyo durante 15 minutos.
     Lea el encabezado, la imagen, las mercancías y las condiciones pendientes para el levante. Tras una alarma de radiación, siga primero la instrucción de seguridad.
-    Elija una decisión y un motivo. Los comentarios se conservan para siempre, así que ponga los nombres de personas en una nota, que sí se puede borrar.
+    Elija una decisión y un motivo.
     Pulse Revisar y firmar, y luego Firmar. Algunas decisiones solo surten efecto cuando un segundo funcionario está de acuerdo.
 help-examining = Hacer el reconocimiento de un contenedor
     Seleccione el contenedor en la lista. Lea las advertencias de seguridad y mida el aire antes de abrir las puertas.

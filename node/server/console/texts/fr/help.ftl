@@ -11,7 +11,7 @@ help-reading = Lire un scan
 help-deciding = Trancher un dossier
     Prenez le dossier suivant. Il est à vous pendant 15 minutes.
     Lisez l’en-tête, l’image, les marchandises et les conditions de mainlevée non remplies. Après une alarme radiologique, suivez d’abord la consigne de radioprotection.
-    Choisissez une décision et un motif. Les remarques sont conservées définitivement : mettez donc les noms de personnes dans une note, qui peut être effacée.
+    Choisissez une décision et un motif.
     Appuyez sur Vérifier et signer, puis sur Signer. Certaines décisions ne prennent effet qu’avec l’accord d’un second agent.
 help-examining = Visiter un conteneur
     Ouvrez la page du conteneur dans la liste. Lisez les avertissements de sécurité, et mesurez l’air avant d’ouvrir les portes.
