@@ -13,11 +13,11 @@ use portcullis_domain::evidence::{EVIDENCE_FINDINGS_MAX, Evidence, Modality, Sam
 use portcullis_domain::fusion::{FusionCase, FusionRule};
 use portcullis_domain::id::{CommandNo, DeviceId, Digest, Epoch, InspectionNo, LaneId, PassNo, SampleNo, Timestamp};
 use portcullis_domain::inspection::{Inspection, Stage};
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::message::{Feature, Message, Steer};
 use portcullis_domain::outcome::Refusal;
 use portcullis_domain::placement::{ActorKey, shard_of};
 use portcullis_domain::scan::Analysis;
+use portcullis_ledger::Ledger;
 use tokio::time::Instant;
 use tracing::{debug, info, warn};
 

@@ -4,8 +4,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use portcullis_detectors::{LearnedModel, LearnedModels};
 use portcullis_domain::id::Digest;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::policy::Policy;
+use portcullis_ledger::Ledger;
 use tracing::error;
 
 use crate::block_in_place::block_in_place;

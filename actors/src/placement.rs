@@ -9,10 +9,10 @@ use std::time::Duration;
 
 use portcullis_domain::command::{ClusterCommand, CommandBody};
 use portcullis_domain::id::{BootId, CommandNo, InspectionNo, LaneId, NodeId};
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::outcome::{Outcome, Refusal};
 use portcullis_domain::placement::{ActorKey, EligibleNode, FUSION_SHARDS, NodeRecord, PlaceableActor, plan_moves};
 use portcullis_domain::version::Version;
+use portcullis_ledger::Ledger;
 use tokio::time::Instant;
 use tracing::{debug, warn};
 

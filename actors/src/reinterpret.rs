@@ -9,9 +9,9 @@ use portcullis_domain::codec::from_bytes;
 use portcullis_domain::evidence::{DetectionCapability, EVIDENCE_FINDINGS_MAX, Evidence, Modality, SampleFinding};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::inspection::Inspection;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::policy::Policy;
 use portcullis_domain::reading::SignedReading;
+use portcullis_ledger::Ledger;
 
 use crate::algorithms::{AlgorithmInput, run_external_algorithms};
 use crate::block_in_place::block_in_place;

@@ -10,10 +10,10 @@ use std::sync::Arc;
 
 use portcullis_domain::command::ActorBody;
 use portcullis_domain::id::{DeviceId, Epoch, InspectionNo, LaneId, Timestamp};
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::message::Message;
 use portcullis_domain::outcome::{Refusal, RefusalReason};
 use portcullis_domain::placement::ActorKey;
+use portcullis_ledger::Ledger;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::task::JoinSet;
 use tracing::{debug, error, info_span, trace};

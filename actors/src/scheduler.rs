@@ -8,11 +8,11 @@ use portcullis_domain::command::ActorBody;
 use portcullis_domain::id::{CommandNo, InspectionNo, LaneId, TerminalId, Timestamp};
 use portcullis_domain::inspection::{Inspection, Stage};
 use portcullis_domain::lane::Lane;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::message::LaneLoad;
 use portcullis_domain::outcome::Refusal;
 use portcullis_domain::placement::ActorKey;
 use portcullis_domain::schedule::CandidateLane;
+use portcullis_ledger::Ledger;
 use tokio::time::Instant;
 use tracing::debug;
 

@@ -16,13 +16,13 @@ use portcullis_domain::detail::Detail;
 use portcullis_domain::evidence::{DetectionCapability, Evidence, Modality, ReadingRange, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::{DeviceId, Digest, InspectionNo, PassNo, SampleNo, Timestamp};
-use portcullis_domain::ledger::DeviceMark;
 use portcullis_domain::message::{DeviceReason, PassReport, RefusedReadings};
 use portcullis_domain::policy::Policy;
 use portcullis_domain::reading::{
     ImageStrip, RadiationSample, Reading, ReadingContent, ReadingRejection, SignedReading,
 };
 use portcullis_domain::scan::{Fingerprint, ImageSketch};
+use portcullis_ledger::DeviceMark;
 
 use crate::algorithms::AlgorithmInput;
 use crate::block_in_place::{block_in_place, block_in_place_if};

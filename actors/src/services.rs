@@ -8,11 +8,11 @@ use std::time::Duration;
 use portcullis_detectors::algorithm::{Failure, Input, Model, Output};
 use portcullis_domain::command::CommandBody;
 use portcullis_domain::id::{Digest, InspectionNo, NodeId, Timestamp};
-use portcullis_domain::ledger::{Ledger, RecordTask};
 use portcullis_domain::message::Envelope;
 use portcullis_domain::outcome::Outcome;
 use portcullis_domain::reading::Reading;
 use portcullis_domain::scan::{Analysis, Scan};
+use portcullis_ledger::{Ledger, RecordTask};
 use thiserror::Error;
 use tokio::sync::watch;
 

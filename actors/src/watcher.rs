@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use portcullis_domain::id::{CommandNo, EntryNo, InspectionNo, LaneId, TerminalId};
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::placement::{ActorKey, NodeRecord, Placement, shard_of};
+use portcullis_ledger::Ledger;
 use tokio::time::MissedTickBehavior;
 
 use crate::directory::ActorDirectory;

@@ -10,8 +10,8 @@ use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::{DeviceId, InspectionNo, Timestamp};
 use portcullis_domain::inspection::{Inspection, Stage};
 use portcullis_domain::lane::{DeviceKind, Lane};
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::message::DeviceReason;
+use portcullis_ledger::Ledger;
 use tokio::time::Instant;
 use tracing::debug;
 

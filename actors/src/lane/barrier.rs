@@ -8,9 +8,9 @@
 use portcullis_domain::id::{EntryNo, InspectionNo, Timestamp};
 use portcullis_domain::inspection::{Inspection, Stage};
 use portcullis_domain::lane::Lane;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::message::ToDevice;
 use portcullis_domain::policy::Tier;
+use portcullis_ledger::Ledger;
 use tokio::time::Instant;
 use tracing::debug;
 

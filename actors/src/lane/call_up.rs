@@ -4,10 +4,10 @@ use portcullis_domain::command::{AbortCause, ActorBody};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::{DeviceId, EntryNo, InspectionNo, Timestamp};
 use portcullis_domain::lane::Lane;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::message::ToDevice;
 use portcullis_domain::schedule::PULL_FORWARD_MS;
 use portcullis_domain::version::Rule;
+use portcullis_ledger::Ledger;
 use tokio::time::Instant;
 use tracing::{debug, info};
 

@@ -5,9 +5,9 @@ use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::{DeviceId, InspectionNo, PassNo};
 use portcullis_domain::lane::{DeviceKind, DeviceSpec, Lane};
-use portcullis_domain::ledger::DeviceMark;
 use portcullis_domain::message::{DeviceReason, ToDevice};
 use portcullis_domain::reading::ReadingRejection;
+use portcullis_ledger::DeviceMark;
 use tokio::sync::mpsc;
 use tracing::{debug, info};
 

@@ -13,10 +13,10 @@ use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::{DeviceId, Digest, InspectionNo, PassNo, SampleNo};
 use portcullis_domain::inspection::{Inspection, Stage};
 use portcullis_domain::lane::{DeviceKind, Lane};
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::message::{Steer, ToDevice};
 use portcullis_domain::scan::Origin;
 use portcullis_domain::version::Rule;
+use portcullis_ledger::Ledger;
 use tokio::time::Instant;
 use tracing::{debug, warn};
 

@@ -8,10 +8,10 @@ use portcullis_detectors::DeclaredContainer;
 use portcullis_domain::detail;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::{DeviceId, InspectionNo, PassNo, SampleNo};
-use portcullis_domain::ledger::DeviceMark;
 use portcullis_domain::message::{DeviceReason, Feature, Message, ToDevice};
 use portcullis_domain::placement::{ActorKey, shard_of};
 use portcullis_domain::reading::{CaptureTimeBounds, CurrentPass, ReadingRejection, SendingDevice};
+use portcullis_ledger::DeviceMark;
 
 use super::LaneActor;
 use crate::pass::PassPhase;

@@ -10,8 +10,8 @@ use portcullis_domain::command::ActorBody;
 use portcullis_domain::detail;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::{Digest, InspectionNo};
-use portcullis_domain::ledger::{Ledger, RecordTask};
 use portcullis_domain::scan::{Analysis, Scan};
+use portcullis_ledger::{Ledger, RecordTask};
 use tokio::time::Instant;
 use tracing::{debug, warn};
 

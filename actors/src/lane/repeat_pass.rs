@@ -5,9 +5,9 @@
 
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::lane::Lane;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::scan::Origin;
 use portcullis_domain::scans::{FIRST_SCAN_PASS, RecordedScan};
+use portcullis_ledger::Ledger;
 
 use super::barrier::BarrierOrder;
 use super::{LaneActor, LaneCommandTag};

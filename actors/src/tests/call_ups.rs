@@ -10,8 +10,8 @@ use portcullis_domain::event::Amendment;
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::InspectionNo;
 use portcullis_domain::inspection::Stage;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::message::{DeviceReason, ToDevice};
+use portcullis_ledger::Ledger;
 
 use super::harness::*;
 

@@ -17,7 +17,6 @@ use portcullis_domain::id::{
 };
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::lane::{DeviceKind, DeviceSpec, LaneSpec};
-use portcullis_domain::ledger::{Ledger, LogEntry, RecordTask};
 use portcullis_domain::manifest::{Announcement, GoodsItem, Manifest};
 use portcullis_domain::message::{Envelope, FromDevice, ToDevice};
 use portcullis_domain::outcome::Outcome;
@@ -29,6 +28,7 @@ use portcullis_domain::reading::{
 };
 use portcullis_domain::scan::{Analysis, Scan};
 use portcullis_domain::version::Version;
+use portcullis_ledger::{Ledger, LogEntry, RecordTask};
 use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
 

@@ -8,10 +8,10 @@ use portcullis_domain::codec::to_bytes;
 use portcullis_domain::evidence::{Evidence, ReadingRange};
 use portcullis_domain::id::Digest;
 use portcullis_domain::inspection::Inspection;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::policy::Policy;
 use portcullis_domain::scan::{Analysis, FINDINGS_MAX, FileKind, Fingerprint, Scan, sensor_device};
+use portcullis_ledger::Ledger;
 use portcullis_scans::originals::{Originals, ScanSubject, SensorResult};
 use portcullis_wire::scan::Submission;
 

@@ -9,10 +9,10 @@ use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::{Digest, LaneId, Timestamp};
 use portcullis_domain::inspection::{Inspection, Stage};
 use portcullis_domain::instruction::{Instruction, WayOut};
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::policy::Policy;
 use portcullis_domain::version::Version;
 use portcullis_gateway::scanner::SteppedFolder;
+use portcullis_ledger::Ledger;
 use portcullis_scans::originals;
 use portcullis_wire::scan::{Submission, decode_record};
 

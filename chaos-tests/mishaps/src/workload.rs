@@ -7,8 +7,8 @@ use anyhow::Result;
 use portcullis_domain::id::InspectionNo;
 use portcullis_domain::inspection::Stage;
 use portcullis_domain::instruction::Instruction;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::version::Version;
+use portcullis_ledger::Ledger;
 use portcullis_scans::noise::SeededRng;
 
 use crate::mishap::DeviceFault::{self, ClockOffSeconds, ExportsInBatches};

@@ -8,7 +8,7 @@ use portcullis_consensus::Disk as _;
 use portcullis_domain::codec::{Canonical as _, Reader};
 use portcullis_domain::event::Event;
 use portcullis_domain::id::Digest;
-use portcullis_domain::replica_placement::DEFAULT_REPLICAS;
+use portcullis_ledger::replica_placement::DEFAULT_REPLICAS;
 
 use crate::machine::Machine;
 use crate::world::{CompletenessClaim, World};

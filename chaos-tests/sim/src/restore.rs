@@ -9,7 +9,7 @@ use anyhow::{Context as _, anyhow, bail, ensure};
 use portcullis_config::{Peer, PeerAddress};
 use portcullis_consensus::{HistoryWriter, Member, Settings};
 use portcullis_domain::id::{ClusterId, InspectionNo, NodeId, Timestamp};
-use portcullis_domain::ledger::Ledger;
+use portcullis_ledger::Ledger;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::recovery_service_client::RecoveryServiceClient;
 use tonic::Code;

@@ -7,8 +7,8 @@ use anyhow::{Context as _, bail};
 use portcullis_chaos::invariants::{self, Evidence, QuorumOutage, Recovery, Violation};
 use portcullis_chaos::simulation::{InjectedFault, Outcome};
 use portcullis_chaos::write::CallOutcome;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::placement::FUSION_SHARDS;
+use portcullis_ledger::Ledger;
 use sha2::{Digest as _, Sha256};
 
 use crate::fault::{self, ActiveFault};

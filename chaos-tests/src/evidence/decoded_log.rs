@@ -2,15 +2,15 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use portcullis_domain::audit::{Audit, AuditViolation};
 use portcullis_domain::codec::from_bytes;
 use portcullis_domain::drift::ChartKey;
 use portcullis_domain::event::{Actor, Event, Leaf};
 use portcullis_domain::fusion::FusionRule;
 use portcullis_domain::id::{CommandNo, Digest, InspectionNo};
 use portcullis_domain::inspection::{Inspection, Stage};
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::policy::{Policy, Tier};
+use portcullis_ledger::Ledger;
+use portcullis_ledger::audit::{Audit, AuditViolation};
 use std::sync::Arc;
 
 use super::Evidence;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures::StreamExt as _;
 use portcullis_domain::id::Digest;
-use portcullis_domain::replica_placement::{ReadingEvent, decode_reading_event, readings_of};
+use portcullis_ledger::replica_placement::{ReadingEvent, decode_reading_event, readings_of};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::get_reading_request::Target;
 use portcullis_proto::v1::reading_service_client::ReadingServiceClient;

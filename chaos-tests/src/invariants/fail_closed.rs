@@ -8,13 +8,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use portcullis_domain::audit::{AuditInvariant, authorizes_release};
 use portcullis_domain::drift::ChartKey;
 use portcullis_domain::event::Event;
 use portcullis_domain::evidence::{DetectionCapability, Evidence as SensorEvidence};
 use portcullis_domain::fusion::{MAX_DEVICE_CLOCK_SKEW_MS, Verdict};
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::policy::{Policy, Requirement, Scope, Tier};
+use portcullis_ledger::audit::{AuditInvariant, authorizes_release};
 use portcullis_proto::v1 as pb;
 use prost::Message as _;
 

@@ -4,10 +4,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use portcullis_domain::audit::AuditInvariant;
 use portcullis_domain::event::Event;
 use portcullis_domain::id::Epoch;
 use portcullis_domain::placement::ActorKey;
+use portcullis_ledger::audit::AuditInvariant;
 
 use super::{DecodedLog, Evidence, Violations};
 

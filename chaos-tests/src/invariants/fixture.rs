@@ -14,8 +14,8 @@ use portcullis_domain::id::{CommandNo, DeviceId, EntryNo, InspectionNo, LaneId, 
 use portcullis_domain::inspection::Stage;
 use portcullis_domain::outcome::Applied;
 use portcullis_domain::placement::ActorKey;
-use portcullis_domain::replica_placement::readings_of;
 use portcullis_driver::{LedgerDriver, Version, build};
+use portcullis_ledger::replica_placement::readings_of;
 use portcullis_proto::v1 as pb;
 use prost::Message as _;
 

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use portcullis_domain::audit::AuditInvariant;
+use portcullis_ledger::audit::AuditInvariant;
 
 use super::{DecodedLog, Evidence, Violations};
 use crate::history::{Operation, Request};

@@ -1,7 +1,7 @@
 //! Invariant P4: lane exclusivity. A container is on at most one lane. A lane scans at most one container and has at
 //! most one more assigned to it.
 
-use portcullis_domain::audit::AuditInvariant;
+use portcullis_ledger::audit::AuditInvariant;
 
 use super::{DecodedLog, Violations};
 

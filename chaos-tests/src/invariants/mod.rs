@@ -23,7 +23,7 @@ mod selection;
 
 use std::fmt;
 
-use portcullis_domain::audit::AuditInvariant;
+use portcullis_ledger::audit::AuditInvariant;
 
 pub use crate::evidence::{BoundedMetric, DecodedLog, Evidence, Head, LogReplay, QuorumOutage, Recovery};
 

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use portcullis_domain::replica_placement::{DEFAULT_REPLICAS, ReadingEvent, decode_reading_event};
+use portcullis_ledger::replica_placement::{DEFAULT_REPLICAS, ReadingEvent, decode_reading_event};
 
 use super::{DecodedLog, Evidence, Violations};
 

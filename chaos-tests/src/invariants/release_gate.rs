@@ -4,11 +4,11 @@
 
 use std::collections::BTreeSet;
 
-use portcullis_domain::audit::AuditInvariant;
 use portcullis_domain::event::Event;
 use portcullis_domain::inspection::Stage;
 use portcullis_domain::routing::{ArrivalMode, Direction};
 use portcullis_domain::selection::Ground;
+use portcullis_ledger::audit::AuditInvariant;
 
 use super::{DecodedLog, LogReplay, Violations};
 

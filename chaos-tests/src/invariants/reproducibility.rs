@@ -5,7 +5,7 @@
 
 use portcullis_domain::codec::to_bytes;
 use portcullis_domain::event::Event;
-use portcullis_domain::ledger::LOG_TIME_RESET_THRESHOLD_MS;
+use portcullis_ledger::LOG_TIME_RESET_THRESHOLD_MS;
 
 use super::{DecodedLog, LogReplay, Violations};
 

@@ -1,7 +1,7 @@
 //! Invariant P15: no single person can cancel a container's selection for a customs control, repeat the random draw
 //! that may select it, or lift its hold. The audit in `portcullis_domain` checks this from the log entries.
 
-use portcullis_domain::audit::AuditInvariant;
+use portcullis_ledger::audit::AuditInvariant;
 
 use super::{DecodedLog, Violations};
 

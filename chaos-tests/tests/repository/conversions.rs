@@ -102,7 +102,8 @@ fn problems(found: &[(String, String)], exceptions: &[(&str, &str, &str)]) -> Ve
 fn conversions(source: &str) -> Vec<String> {
     let lines = code_lines(source);
     let code = lines.join("\n");
-    let (protobuf, domain) = (imports(&code, "portcullis_proto"), imports(&code, "portcullis_domain"));
+    let protobuf = imports(&code, "portcullis_proto");
+    let domain = &imports(&code, "portcullis_domain") | &imports(&code, "portcullis_ledger");
     let mut found = Vec::new();
     let mut impl_header = "";
     for (index, line) in lines.iter().enumerate() {

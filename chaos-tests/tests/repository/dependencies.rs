@@ -86,15 +86,17 @@ fn restricted_libraries_are_used_only_where_allowed() {
 }
 
 #[test]
-fn the_domain_stays_pure() {
-    let dependency_names = dependencies(&manifest("actors/core/domain"));
+fn the_domain_and_the_ledger_stay_pure() {
+    assert_pure("actors/core/domain");
+    assert_pure("actors/core/ledger");
+}
+
+fn assert_pure(package: &str) {
+    let dependency_names = dependencies(&manifest(package));
     for banned in BANNED_FROM_DOMAIN {
-        assert!(
-            !dependency_names.contains(*banned),
-            "actors/core/domain depends on {banned}"
-        );
+        assert!(!dependency_names.contains(*banned), "{package} depends on {banned}");
     }
-    for path in sources(&root().join("actors/core/domain/src")) {
+    for path in sources(&root().join(package).join("src")) {
         let text = std::fs::read_to_string(&path).unwrap();
         for banned in [
             "std::fs",

@@ -64,23 +64,23 @@ fn the_table_of_contents_has_every_page_of_the_manual() {
 }
 
 #[test]
-fn the_guides_have_at_most_42_000_words() {
+fn the_guides_have_at_most_40_000_words() {
     let guides = manual_pages()
         .into_iter()
         .filter(|(path, _)| !path.starts_with("reference/"));
     let others = ["README.md", "CHANGELOG.md", "deploy/README.md"].map(read);
     let pages = guides.map(|(_, text)| text).chain(others);
     let words: usize = pages.map(|text| text.split_whitespace().count()).sum();
-    assert!(words <= 42_000, "{words} words; see Documentation in CONTRIBUTING.md");
+    assert!(words <= 40_000, "{words} words; see Documentation in CONTRIBUTING.md");
 }
 
 #[test]
-fn the_written_reference_has_at_most_55_000_words() {
+fn the_written_reference_has_at_most_50_000_words() {
     let pages = manual_pages()
         .into_iter()
         .filter(|(path, _)| path.starts_with("reference/") && !GENERATED_PAGES.contains(&path.as_str()));
     let words: usize = pages.map(|(_, text)| text.split_whitespace().count()).sum();
-    assert!(words <= 55_000, "{words} words; see Documentation in CONTRIBUTING.md");
+    assert!(words <= 50_000, "{words} words; see Documentation in CONTRIBUTING.md");
 }
 
 #[test]

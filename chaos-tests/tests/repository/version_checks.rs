@@ -27,12 +27,12 @@ fn tests_version(source: &str) -> bool {
 
 #[test]
 fn few_ledger_files_outside_legacy_test_the_version() {
-    let ledger = root().join("actors/core/domain/src/ledger");
+    let ledger = root().join("actors/core/ledger/src/ledger");
     let mut files = sources(&ledger);
     files.retain(|path| !path.starts_with(ledger.join("legacy")) && !path.ends_with("tests.rs"));
     files.retain(|path| tests_version(&std::fs::read_to_string(path).unwrap()));
     assert!(
-        files.contains(&ledger.join("snapshot.rs")),
+        files.contains(&ledger.join("state/snapshot.rs")),
         "the search missed the snapshot's checks"
     );
     assert!(

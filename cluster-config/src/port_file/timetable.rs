@@ -7,8 +7,8 @@ use jiff::ToSpan as _;
 use jiff::civil::{Date, Time};
 use portcullis_domain::calendar::{CalendarChange, UtcOffsets};
 use portcullis_domain::id::{CommandNo, InspectionNo, Timestamp};
-use portcullis_domain::ledger::{CycleBasis, LaneIntake, Workload, WorkloadContainer, WorkloadLane};
 use portcullis_domain::schedule::WaitingContainer;
+use portcullis_ledger::{CycleBasis, LaneIntake, Workload, WorkloadContainer, WorkloadLane};
 use thiserror::Error;
 
 use super::time::{HOUR_MS, calendar_with, instant, utc_offsets};

@@ -6,7 +6,7 @@ use jiff::tz::TimeZone;
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::lane::DeviceKind;
-use portcullis_domain::ledger::{OUTLOOK_MS, Workload, WorkloadContainer, WorkloadLane};
+use portcullis_ledger::{OUTLOOK_MS, Workload, WorkloadContainer, WorkloadLane};
 
 use super::TooMuchTraffic;
 use super::read::{CARGO_KINDS_MAX, CLOSURES_MAX};

@@ -4,7 +4,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 
 use portcullis_domain::id::NodeId;
-use portcullis_domain::replica_placement::check_zone;
+use portcullis_domain::replicas::check_zone;
 
 use crate::convert::clamp_integer;
 use crate::macros::section;

@@ -1,6 +1,6 @@
 //! `[visits]`: when a container's visit is overdue.
 
-use portcullis_domain::overdue::Deadlines;
+use portcullis_ledger::overdue::Deadlines;
 
 use crate::macros::table;
 

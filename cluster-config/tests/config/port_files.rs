@@ -5,7 +5,7 @@ use std::path::Path;
 use portcullis_config::{PortFile, SavedPort, TooMuchTraffic};
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::Timestamp;
-use portcullis_domain::ledger::Workload;
+use portcullis_ledger::Workload;
 use proptest::prelude::*;
 
 const HOUR_MS: u64 = 3_600_000;

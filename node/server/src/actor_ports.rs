@@ -8,9 +8,9 @@ use portcullis_actors::{BlobError, LedgerView, ProposeError, Proposer, Quorum, R
 use portcullis_consensus::Consensus;
 use portcullis_domain::command::{Command, CommandBody};
 use portcullis_domain::id::{Digest, InspectionNo, Timestamp};
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::outcome::Outcome;
 use portcullis_domain::reading::Reading;
+use portcullis_ledger::Ledger;
 use tokio::sync::watch;
 
 /// Gives actors access to proposals, the ledger and reading storage through `Consensus`.

@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use portcullis_consensus::Consensus;
 use portcullis_domain::command::{ClusterCommand, CommandBody};
-use portcullis_domain::health_alarms::{
+use portcullis_domain::id::NodeId;
+use portcullis_ledger::Ledger;
+use portcullis_ledger::health_alarms::{
     HostHealth, ReadingStorageHealth, alarm_changes, host_and_lane_conditions, reading_conditions, store_conditions,
 };
-use portcullis_domain::id::NodeId;
-use portcullis_domain::ledger::Ledger;
 use tokio_util::sync::CancellationToken;
 
 use crate::actor_ports::command_without_timestamp;

@@ -39,7 +39,7 @@ use portcullis_consensus::{
     Settings, StdDisk, data_folder_owner,
 };
 use portcullis_domain::id::{ClusterId, CommandNo, Digest, NodeId, Timestamp};
-use portcullis_domain::ledger::Ledger;
+use portcullis_ledger::Ledger;
 use tonic::transport::Endpoint;
 
 pub use self::personal::{MissingPersonalRecords, PersonalRecords, read_installation};

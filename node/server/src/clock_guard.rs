@@ -5,8 +5,8 @@ use std::cmp::Reverse;
 use std::iter::once;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use portcullis_domain::health_alarms::MAX_CLOCK_SKEW_MS;
 use portcullis_domain::id::Timestamp;
+use portcullis_ledger::health_alarms::MAX_CLOCK_SKEW_MS;
 use tokio::time::Instant;
 
 use crate::clock::PortTime;

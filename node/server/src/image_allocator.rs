@@ -7,7 +7,7 @@ use portcullis_consensus::Consensus;
 use portcullis_domain::access::{Name, Role};
 use portcullis_domain::command::{AllocationCommand, ClusterCommand, CommandBody};
 use portcullis_domain::image_review::Duty;
-use portcullis_domain::ledger::{Ledger, Scope};
+use portcullis_ledger::{Ledger, Scope};
 use tokio_util::sync::CancellationToken;
 
 use crate::actor_ports::command_without_timestamp;

@@ -11,8 +11,8 @@ use portcullis_consensus::Consensus;
 use portcullis_domain::command::{ClusterCommand, Command, CommandBody, ExternalBody};
 use portcullis_domain::event::Actor;
 use portcullis_domain::id::{BootId, NodeId};
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::version::Version;
+use portcullis_ledger::Ledger;
 use portcullis_wire::audience::Audience;
 use portcullis_wire::upgrade::{
     LIST_UNPASSED_COMMAND, MAKE_OPTIONAL_COMMAND, RULE_CHANGES, encode_newly_due_devices, encode_unpassed_releases,

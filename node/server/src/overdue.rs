@@ -7,8 +7,8 @@ use portcullis_consensus::Consensus;
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::command::{ClusterCommand, CommandBody};
 use portcullis_domain::id::Timestamp;
-use portcullis_domain::ledger::{Ledger, ScannerState};
-use portcullis_domain::overdue::{Deadlines, alarm_changes};
+use portcullis_ledger::overdue::{Deadlines, alarm_changes};
+use portcullis_ledger::{Ledger, ScannerState};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 

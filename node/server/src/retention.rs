@@ -12,8 +12,8 @@ use portcullis_consensus::Consensus;
 use portcullis_domain::command::{ClusterCommand, CommandBody};
 use portcullis_domain::id::{Digest, EntryNo, InspectionNo, NodeId, Timestamp};
 use portcullis_domain::outcome::{Applied, Outcome};
-use portcullis_domain::replica_placement::{ReadingEvent, decode_reading_event, readings_of};
 use portcullis_domain::retention::{DELETION_BATCH_MAX, DeletionRule, Fate, Retention};
+use portcullis_ledger::replica_placement::{ReadingEvent, decode_reading_event, readings_of};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 

@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use portcullis_consensus::{Blocking, Consensus, Disk as _, StdDisk};
-use portcullis_domain::health_alarms::is_disk_nearly_full;
 use portcullis_domain::store_fault::{StoreCondition, StoreKind};
+use portcullis_ledger::health_alarms::is_disk_nearly_full;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 

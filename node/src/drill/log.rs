@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use portcullis_domain::alarm::AlarmKey;
-use portcullis_domain::audit::{Audit, AuditInvariant};
 use portcullis_domain::codec::from_bytes;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::{Actor, Event, Leaf};
@@ -15,6 +14,7 @@ use portcullis_domain::id::{CommandNo, Digest, InspectionNo, SampleNo, Timestamp
 use portcullis_domain::inspection::Ruling;
 use portcullis_domain::merkle::leaf_hash;
 use portcullis_domain::policy::Tier;
+use portcullis_ledger::audit::{Audit, AuditInvariant};
 use portcullis_proto::v1;
 use tokio::time::sleep;
 use tonic::{Code, Status};

@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, anyhow, bail, ensure};
 use portcullis_config::NodeConfig;
-use portcullis_domain::ledger::Ledger;
 use portcullis_identity::recovery_key::RecoveryKey;
+use portcullis_ledger::Ledger;
 use portcullis_wire::user::parse_user_name;
 use url::Url;
 

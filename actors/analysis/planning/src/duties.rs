@@ -6,10 +6,10 @@ use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::command::{ClusterCommand, PlanningStep};
 use portcullis_domain::detail;
 use portcullis_domain::detail::Detail;
-use portcullis_domain::health_alarms::debounced_changes;
 use portcullis_domain::id::{InspectionNo, LaneId, TerminalId, Timestamp};
-use portcullis_domain::ledger::{CycleBasis, LaneIntake, Ledger, Workload, WorkloadLane};
 use portcullis_domain::schedule::CallUpWindow;
+use portcullis_ledger::health_alarms::debounced_changes;
+use portcullis_ledger::{CycleBasis, LaneIntake, Ledger, Workload, WorkloadLane};
 
 use crate::outlook::{Depth, Outlook, Prospect, has_scheduled_lane, waits_now};
 

@@ -11,7 +11,7 @@ mod what_if;
 
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::{InspectionNo, LaneId, Timestamp};
-use portcullis_domain::ledger::{LaneIntake, OUTLOOK_MS, Workload, WorkloadContainer, WorkloadLane};
+use portcullis_ledger::{LaneIntake, OUTLOOK_MS, Workload, WorkloadContainer, WorkloadLane};
 
 pub use self::rehearsal::{Rehearsal, RehearsalPlan};
 pub use self::remedy::{Remedy, RemedyKind};

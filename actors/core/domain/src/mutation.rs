@@ -33,7 +33,7 @@ macro_rules! mutant {
 }
 
 /// Whether this process runs with a mutant.
-pub(crate) fn is_any_active() -> bool {
+pub fn is_any_active() -> bool {
     #[cfg(feature = "mutants")]
     return crate::mutant::is_any_active();
     #[cfg(not(feature = "mutants"))]

@@ -10,7 +10,6 @@ use portcullis_detectors::weighbridge::ASSUMED_VEHICLE_KG;
 use portcullis_domain::evidence::{DetectionCapability, EVIDENCE_FINDINGS_MAX, Modality, SampleFinding, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::SampleNo;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::reading::{RadiationKind, RadiationSample, ReadingContent, SourceDocument};
 use portcullis_domain::scan::{FINDINGS_MAX, FileKind, PassTiming, Scan};
 use portcullis_domain::version::Rule;
@@ -64,8 +63,14 @@ impl PassTime {
 }
 
 /// Adds the clues and findings from a submitted record's files, each given as `(index in the record, kind, content)`.
-/// Unreadable files are reported later, when they are interpreted.
-pub fn inspect_files(scan: &mut Scan, files: &[(usize, FileKind, &[u8])], ledger: &Ledger) {
+/// Unreadable files are reported later, when they are interpreted. `usual_background_rate` is that of the record's
+/// portal, if the ledger knows one.
+pub fn inspect_files(
+    scan: &mut Scan,
+    files: &[(usize, FileKind, &[u8])],
+    usual_background_rate: Option<u32>,
+    cluster_version: u32,
+) {
     let contents = |wanted| {
         files
             .iter()
@@ -77,7 +82,7 @@ pub fn inspect_files(scan: &mut Scan, files: &[(usize, FileKind, &[u8])], ledger
     // A slow clock also extends the span into the past.
     let is_clock_off = scan.findings.iter().any(|item| item.code == FindingCode::ClockOff);
     let context = PassContext {
-        usual_background_rate: ledger.usual_background_rate(&scan.origin),
+        usual_background_rate,
         is_continuation: scan.clues.span.before_ms >= CONTINUATION_MIN_MS && !is_clock_off,
     };
     let mut sensitivity_fault = None;
@@ -97,7 +102,7 @@ pub fn inspect_files(scan: &mut Scan, files: &[(usize, FileKind, &[u8])], ledger
                 scan.findings.insert(0, finding);
             }
         }
-        if ledger.is_rule_active(Rule::PortalsProveSensitivity) {
+        if cluster_version >= Rule::PortalsProveSensitivity.since().number() {
             scan.background_rate = scan.background_rate.max(sensitivity::background_rate(&background));
             sensitivity_fault = sensitivity_fault.or_else(|| sensitivity::fault(&pass, &background, context));
         }

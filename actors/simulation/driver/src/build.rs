@@ -9,11 +9,11 @@ use portcullis_domain::evidence::{DetectionCapability, Evidence, Modality, Readi
 use portcullis_domain::id::{BootId, ClusterId, DeviceId, Digest, Epoch, LaneId, NodeId, SampleNo, Timestamp};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::lane::{DeviceKind, DeviceSpec, LaneSpec};
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::manifest::{Announcement, GoodsItem, Manifest};
 use portcullis_domain::placement::{ActorKey, FUSION_SHARDS};
 use portcullis_domain::policy::Policy;
 use portcullis_domain::version::Version;
+use portcullis_ledger::Ledger;
 
 /// The node that runs all actors.
 pub const NODE: NodeId = NodeId(1);

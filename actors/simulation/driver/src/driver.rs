@@ -10,7 +10,6 @@ use portcullis_domain::evidence::{Evidence, Modality, Weights};
 use portcullis_domain::id::{ClusterId, Digest, Epoch, InspectionNo, LaneId, Sequence, Timestamp};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::lane::LaneSpec;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::manifest::Announcement;
 use portcullis_domain::outcome::{Answer, Applied, Outcome, Refusal};
 use portcullis_domain::placement::{ActorKey, shard_of};
@@ -18,6 +17,7 @@ use portcullis_domain::policy::Policy;
 use portcullis_domain::selection::SelectionInputs;
 use portcullis_domain::selection::draw::SecretKey;
 use portcullis_domain::version::Version;
+use portcullis_ledger::Ledger;
 
 use crate::build::{self, parse};
 use crate::instruction_check::InstructionCheck;

@@ -4,7 +4,7 @@ use portcullis_domain::event::Leaf;
 use portcullis_domain::id::{EntryNo, InspectionNo};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::instruction::Instruction;
-use portcullis_domain::ledger::{InstructionContext, InstructionDependency, Ledger};
+use portcullis_ledger::{InstructionContext, InstructionDependency, Ledger};
 
 /// Bounds the cost for each command.
 const CHECKED_VISITS: usize = 8;

@@ -10,11 +10,11 @@ use portcullis_domain::evidence::{Modality, SampleFinding};
 use portcullis_domain::id::{Digest, InspectionNo, LaneId, SampleNo};
 use portcullis_domain::image_review::{ImageReport, ImageSource, ImageVerdict};
 use portcullis_domain::inspection::{Inspection, Stage};
-use portcullis_domain::overdue::{Deadlines, alarm_changes};
 use portcullis_domain::placement::{ActorKey, shard_of};
 use portcullis_domain::policy::CERTAIN_PPM;
 use portcullis_domain::selection::{ListHit, SelectionInputs};
 use portcullis_driver::build;
+use portcullis_ledger::overdue::{Deadlines, alarm_changes};
 
 use super::setup::{ANALYST, DRAW_KEY, LIST, STORED, TERMINAL};
 use super::{Node, copy_files, find_submission};

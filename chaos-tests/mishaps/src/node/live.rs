@@ -30,7 +30,8 @@ impl Node<'_> {
             let mut scan = measurement.to_scan(ScanSalts::default(), false, ledger, Timestamp);
             // A streaming portal is compared with its lane's backgrounds.
             let scanner = std::mem::replace(&mut scan.origin, Origin::Lane(lane));
-            inspect_files(&mut scan, &interpreted_files(measurement), ledger);
+            let usual_rate = ledger.usual_background_rate(&scan.origin);
+            inspect_files(&mut scan, &interpreted_files(measurement), usual_rate, ledger.version());
             scan.origin = scanner;
             background_rate = background_rate.max(scan.background_rate);
             evidence.extend(interpreter.analyse(ledger, (&case, None), &scan, measurement)?.evidence);

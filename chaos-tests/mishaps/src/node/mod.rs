@@ -14,7 +14,6 @@ use portcullis_domain::command::{ClusterCommand, DocumentCommand, ExternalBody, 
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::{CommandNo, Digest, InspectionNo, Timestamp};
 use portcullis_domain::inspection::{Inspection, Ruling};
-use portcullis_domain::ledger::{Ledger, ScanTarget};
 use portcullis_domain::manifest::{PartyDetails, Personal};
 use portcullis_domain::outcome::Answer;
 use portcullis_domain::policy::Policy;
@@ -22,6 +21,7 @@ use portcullis_domain::routing::ArrivalMode;
 use portcullis_domain::scan::{Scan, placeholder_number};
 use portcullis_domain::version::Version;
 use portcullis_driver::LedgerDriver;
+use portcullis_ledger::{Ledger, ScanTarget};
 use portcullis_proto::v1 as pb;
 use portcullis_scans::health::inspect_files;
 use portcullis_server::services::document_commands;
@@ -212,7 +212,13 @@ impl<'a> Node<'a> {
             names: whole_plates.map(|plate| Digest::of(plate.as_bytes())).collect(),
             ..submission.to_scan(ScanSalts::default(), false, &self.driver.ledger, Timestamp)
         };
-        inspect_files(&mut scan, &interpreted_files(&submission), &self.driver.ledger);
+        let usual_rate = self.driver.ledger.usual_background_rate(&scan.origin);
+        inspect_files(
+            &mut scan,
+            &interpreted_files(&submission),
+            usual_rate,
+            self.driver.ledger.version(),
+        );
         let mut nearby = self.driver.ledger.nearby_name_commitments(&scan);
         nearby.retain(|(_, names)| names.iter().any(|name| scan.names.contains(name)));
         for (position, number) in (0..).zip(&numbers) {

@@ -8,7 +8,6 @@ use portcullis_domain::command::{
 };
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::{Digest, LaneId, Timestamp};
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::model::Model;
 use portcullis_domain::placement::{ActorKey, FUSION_SHARDS};
 use portcullis_domain::policy::{Policy, Requirement};
@@ -20,6 +19,7 @@ use portcullis_domain::targeting::{ListVersion, RuleSpec};
 use portcullis_domain::version::Version;
 use portcullis_domain::visit::{Agency, StopKey, StopTarget};
 use portcullis_driver::{LedgerDriver, build};
+use portcullis_ledger::Ledger;
 
 use crate::documents::{TARGETED_CODE, TARGETED_WORD};
 use crate::mishap::Source;

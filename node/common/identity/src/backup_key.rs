@@ -10,7 +10,7 @@ use std::path::Path;
 use std::str::FromStr;
 
 use portcullis_domain::id::ClusterId;
-use portcullis_domain::ledger::Ledger;
+use portcullis_ledger::Ledger;
 
 use crate::authority::replace_secret;
 use crate::public_half::PublicHalf;

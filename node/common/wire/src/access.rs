@@ -4,7 +4,7 @@ use portcullis_domain::access::{Grant, Name, Role};
 use portcullis_domain::account::account_id;
 use portcullis_domain::command::{ExternalBody, ExternalCommand};
 use portcullis_domain::id::InspectionNo;
-use portcullis_domain::ledger::Activation;
+use portcullis_ledger::Activation;
 use portcullis_proto::v1 as pb;
 
 use crate::context::decode_context;

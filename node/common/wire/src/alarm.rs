@@ -5,7 +5,7 @@ use portcullis_domain::command::{ExternalBody, ExternalCommand};
 use portcullis_domain::id::Timestamp;
 use portcullis_proto::v1 as pb;
 
-use crate::audience::{Audience, WITHHELD_TEXT, is_confidential_alarm};
+use crate::audience::{Audience, WITHHELD_TEXT};
 use crate::context::decode_context;
 use crate::detail::encode_detail;
 use crate::invalid::{self, InvalidField};
@@ -37,7 +37,7 @@ pub fn decode_shelve_alarm(request: pb::ShelveAlarmRequest) -> Result<ExternalCo
 
 /// Encodes an alarm's state at time `now`.
 pub fn encode_alarm(key: &AlarmKey, alarm: &Alarm, now: Timestamp, audience: Audience) -> pb::Alarm {
-    let withheld = audience != Audience::Customs && is_confidential_alarm(key);
+    let withheld = audience != Audience::Customs && key.is_confidential();
     let text = |text: &str| if withheld { WITHHELD_TEXT } else { text }.to_owned();
     let encode_response = |action: &Response| pb::AlarmResponse {
         by: action.by.to_string(),

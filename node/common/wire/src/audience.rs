@@ -2,9 +2,7 @@
 //! disclosed to a caller.
 
 use portcullis_domain::access::Role;
-use portcullis_domain::alarm::AlarmKey;
-use portcullis_domain::event::{Event, Subjects, events_in};
-use portcullis_domain::finding::{Finding, FindingCode};
+use portcullis_domain::event::{Disclosure, Event, Subjects};
 use portcullis_domain::inspection::{Inspection, Stage};
 
 /// A synthetic event kind for changes to a container's clearance, that is, whether it may leave. In a filter, it
@@ -25,33 +23,6 @@ pub enum Audience {
     Logistics,
     /// Callers with one of [`Audience::CUSTOMS_ROLES`].
     Customs,
-}
-
-/// How much of an event is disclosed to an audience. Only [`Disclosure::Whole`] includes the raw bytes of the log entry
-/// (the leaf).
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Disclosure {
-    /// Everything.
-    Whole,
-    /// Everything except an alarm's text and the confidential parts of a policy: selection rates, thresholds and
-    /// responses to conflicting reports (`differences`).
-    Redacted,
-    /// The event's kind, the container, its clearance, and where it has to go or who picked it up. Omits the actor,
-    /// reasons and screening results.
-    PublicFields,
-    /// Only the container and its clearance.
-    Clearance,
-    /// Only the existence of the entry.
-    Withheld,
-}
-
-/// Returns whether a finding on a visit would tell a terminal why customs stops the container.
-pub(crate) fn is_for_customs_only(finding: &Finding) -> bool {
-    use FindingCode::{InputAwaited, InputOverdue, InputReceived, ReleaseInDoubt};
-    matches!(
-        finding.code,
-        ReleaseInDoubt | InputAwaited | InputOverdue | InputReceived
-    ) || finding.marks_odd_load()
 }
 
 impl Audience {
@@ -75,227 +46,13 @@ impl Audience {
             && (case.awaits_analyst() || case.image_reviews.iter().any(|review| review.is_adverse()))
     }
 
-    /// Returns how much of `event` this audience may see. The match is exhaustive, so that every new event kind must be
-    /// classified.
+    /// Returns how much of `event` this audience may see.
     pub fn disclosure(self, event: &Event) -> Disclosure {
-        use Event as E;
-        let redacted_if = |confidential| {
-            if confidential {
-                Disclosure::Redacted
-            } else {
-                Disclosure::Whole
-            }
-        };
-        match event {
-            _ if self == Self::Customs => Disclosure::Whole,
-            E::Disputed { findings, .. } | E::AnnouncedAgain { findings, .. }
-                if findings.iter().any(is_for_customs_only) =>
-            {
-                event
-                    .clearance_change()
-                    .map_or(Disclosure::Withheld, |_| Disclosure::Clearance)
-            }
-            E::Selected { .. }
-            | E::Observed { .. }
-            | E::MovePermitted { .. }
-            | E::PermitCancelled { .. }
-            | E::StandingPermitSet { .. }
-            | E::Collected { .. }
-            | E::VisitClosed { .. }
-            | E::HoldPlaced {
-                inspection: Some(_), ..
-            } => Disclosure::PublicFields,
-            E::Approved { .. }
-            | E::ExaminationRecorded { .. }
-            | E::NqrReported { .. }
-            | E::ScanRecorded { .. }
-            | E::ScanDetached { .. }
-            | E::RescanOrdered { .. }
-            | E::EvidenceCompleted { .. }
-            | E::ChecksChanged { .. }
-            | E::Reported { .. }
-            | E::CauseRemoved { .. }
-            | events_in!(ImageReview)
-                if event.clearance_change().is_some() =>
-            {
-                Disclosure::Clearance
-            }
-            E::StopApplied { .. }
-            | E::ObservationEnded { .. }
-            | E::RelatedFindNoted { .. }
-            | E::ScanWaived { .. }
-            | E::ScanWaiverRevoked { .. }
-            | E::StopRemoved { released: true, .. } => Disclosure::Clearance,
-            E::RuleAdded { .. }
-            | E::StopPlaced { .. }
-            | E::RecoveryReported { .. }
-            | E::ScannerCaughtUp { .. }
-            | E::RecoveryConfirmed { .. }
-            | E::Reported { .. }
-            | E::WithdrawalRequested { .. }
-            | E::CauseWithdrawn { .. }
-            | E::CauseRemoved { .. }
-            | E::StopLiftRequested { .. }
-            | E::StopLifted { .. }
-            | E::StopRemoved { .. }
-            | E::RuleRetired { .. }
-            | E::ScansOrdered { .. }
-            | E::ListImported { .. }
-            | E::ListRemoved { .. }
-            | E::HoldPlaced { .. }
-            | E::ApprovalRequested { .. }
-            | E::RequestRejected { .. }
-            | E::Approved { .. }
-            | E::ExaminationRecorded { .. }
-            | E::NqrReported { .. }
-            | E::ScanRecorded { .. }
-            | E::ScanDetached { .. }
-            | E::RescanOrdered { .. }
-            | E::EvidenceCompleted { .. }
-            | E::ChecksChanged { .. }
-            | E::RecordReceived { .. }
-            | E::RecordsAligned { .. }
-            | E::AirMeasured { .. }
-            | E::SelectionCarriedOver { .. }
-            | events_in!(ImageReview)
-            | E::ReferenceResultRecorded { .. }
-            | E::NoteAdded { .. }
-            | E::NoteRetracted { .. }
-            | E::Reassigned { .. }
-            | E::SafetyInstructionSet { .. }
-            | E::OfficeNamed { .. }
-            | E::ManifestsSet { .. }
-            | E::ColumnsRemembered { .. }
-            | E::BillCargoRecorded { .. }
-            | E::PolicyProposed { .. }
-            | E::PolicyApproved { .. }
-            | E::RolloutStarted { .. }
-            | E::RolloutStopped { .. }
-            | E::ShadowCompared { .. }
-            | E::CanaryAssessed { .. }
-            | E::CanaryRolledBack { .. }
-            | E::FairnessChecked { .. }
-            | E::RolloutRequirementsSet { .. }
-            | E::PhotoAdded { .. }
-            | E::DrawKeySet { .. }
-            | E::ScanWaiverChanged { .. }
-            | E::DeviceDutyChanged { .. }
-            | E::WebhookChanged { .. }
-            | E::WebhooksAdvanced { .. }
-            | E::InstallationStored { .. }
-            | E::CertificateRequested { .. }
-            | E::MailConfigured { .. }
-            | E::MailSent { .. }
-            | E::JobChanged { .. }
-            | E::SharingChanged { .. }
-            | E::ShareQueried { .. }
-            | E::PersonalDataErased { .. }
-            | E::LegalHoldSet { .. }
-            | E::PrivacyRetentionSet { .. } => Disclosure::Withheld,
-            E::Founded { policy, .. } | E::PolicyAdded { policy } | E::PolicyAdopted { policy, .. } => redacted_if(
-                policy.selection.is_some() || !policy.differences.is_empty() || policy.image_review.is_some(),
-            ),
-            E::AlarmRaised { alarm, .. } | E::AlarmAcknowledged { alarm, .. } | E::AlarmShelved { alarm, .. } => {
-                redacted_if(is_confidential_alarm(alarm))
-            }
-            E::NodeUp { .. }
-            | E::NodeDown { .. }
-            | E::Placed { .. }
-            | E::VersionActivated { .. }
-            | E::LaneDefined { .. }
-            | E::ScannerDefined { .. }
-            | E::ScannerInstalled { .. }
-            | E::ScannerRemoved { .. }
-            | E::LaneOpened { .. }
-            | E::LaneClosed { .. }
-            | E::PolicyActivated { .. }
-            | E::ModelAdded { .. }
-            | E::Announced { .. }
-            | E::AnnouncedAgain { .. }
-            | E::DocumentStored(_)
-            | E::Profiled { .. }
-            | E::Enqueued { .. }
-            | E::Assigned { .. }
-            | E::LaneAdvised { .. }
-            | E::CallUpWindowSet { .. }
-            | E::LaneCalendarChanged { .. }
-            | E::UtcOffsetsSet { .. }
-            | E::ServiceStandardSet { .. }
-            | E::PassStarted { .. }
-            | E::EvidenceRecorded { .. }
-            | E::Aborted { .. }
-            | E::Concluded { .. }
-            | E::EvidenceAfterConclusion { .. }
-            | E::Adjudicated { .. }
-            | E::Departed { .. }
-            | E::ExitRetracted { .. }
-            | E::Moved { .. }
-            | E::MoveStarted { .. }
-            | E::DeliveryConfirmed { .. }
-            | E::Amended { .. }
-            | E::Withdrawn { .. }
-            | E::Disputed { .. }
-            | E::LeftUnreleased { .. }
-            | E::Reserved { .. }
-            | E::RulingSealed { .. }
-            | E::RulingsDiffer { .. }
-            | E::Ruled { .. }
-            | E::NodeEnrolled { .. }
-            | E::StandbyEnrolled { .. }
-            | E::NodeDrained { .. }
-            | E::NodeUndrained { .. }
-            | E::NodeRemoved { .. }
-            | E::Restored { .. }
-            | E::RecoveryStarted { .. }
-            | E::ReleaseSuspended { .. }
-            | E::ReleaseResumed { .. }
-            | E::DriftAlarmed { .. }
-            | E::ChartReset { .. }
-            | E::AlarmCleared { .. }
-            | E::RetentionSet { .. }
-            | E::ReadingsDeleted { .. }
-            | E::LaneRemoved { .. }
-            | E::RoleGranted { .. }
-            | E::RoleRevoked { .. }
-            | E::LoginLinkMade { .. }
-            | E::SessionBegan { .. }
-            | E::SessionUsed { .. }
-            | E::SessionsEnded { .. }
-            | E::LaneSwitched { .. }
-            | E::LaneModeSet { .. }
-            | E::SecondLookGranted { .. }
-            | E::DrillBegan { .. }
-            | E::DrillEnded { .. }
-            | E::DrillMarked { .. }
-            | E::DrillApproved { .. }
-            | E::DrillRulesSet { .. }
-            | E::AccountBound { .. }
-            | E::UserChanged { .. }
-            | E::RemovalAuthorized { .. }
-            | E::CopiesSet { .. }
-            | E::LogKeySet { .. }
-            | E::LogKeyRetired { .. }
-            | E::NodeZoneSet { .. } => Disclosure::Whole,
+        match self {
+            Self::Customs => Disclosure::Whole,
+            Self::Logistics => event.disclosure(),
         }
     }
-}
-
-/// Returns whether an alarm's texts are restricted to customs roles. Its name is never restricted, because operators
-/// must be able to escalate it.
-pub(crate) fn is_confidential_alarm(alarm: &AlarmKey) -> bool {
-    matches!(
-        alarm,
-        AlarmKey::List(_)
-            | AlarmKey::Partner(_)
-            | AlarmKey::Draw
-            | AlarmKey::Fairness
-            | AlarmKey::Rollout(_)
-            | AlarmKey::Late(_)
-            | AlarmKey::Alone(_)
-            | AlarmKey::Collector(_)
-            | AlarmKey::Scan(_)
-            | AlarmKey::ImageReview(_)
-    )
 }
 
 /// An event's kind and subjects as disclosed to an audience. Responses and filters both use this, so that a filter
@@ -318,7 +75,9 @@ impl DisclosedSummary {
 
 #[cfg(test)]
 mod tests {
-    use portcullis_domain::event::Leaf;
+    use portcullis_domain::alarm::AlarmKey;
+    use portcullis_domain::event::{Leaf, events_in};
+    use portcullis_domain::finding::{Finding, FindingCode};
     use portcullis_domain::id::{CommandNo, EntryNo, Timestamp};
     use portcullis_proto::v1 as pb;
     use portcullis_proto::v1::event::Details;

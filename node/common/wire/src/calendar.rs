@@ -3,8 +3,8 @@
 use portcullis_domain::calendar::{CalendarChange, LanePeriod};
 use portcullis_domain::command::{ExternalBody, ExternalCommand, PlanningCommand};
 use portcullis_domain::id::{LaneId, Timestamp};
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::manifest::TEXT_MAX;
+use portcullis_ledger::Ledger;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::calendar_change::Change;
 

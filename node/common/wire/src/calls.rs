@@ -1,10 +1,10 @@
 //! Filters, paginates and encodes vessel calls and their containers.
 
-use portcullis_domain::calls::{Call, CallContainer, ClearanceProgress};
 use portcullis_domain::id::{ClusterId, InspectionNo, TerminalId, Timestamp};
 use portcullis_domain::inspection::{Inspection, Stage};
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::routing::{NAME_MAX, search_key};
+use portcullis_ledger::Ledger;
+use portcullis_ledger::calls::{Call, CallContainer, ClearanceProgress};
 use portcullis_proto::v1 as pb;
 
 use crate::case_list::{encode_waiting_case, goods_summary};

@@ -3,7 +3,7 @@
 use portcullis_domain::explanation::explain;
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::inspection::Inspection;
-use portcullis_domain::ledger::Ledger;
+use portcullis_ledger::Ledger;
 use portcullis_proto::v1 as pb;
 use portcullis_reports::facts::call_label;
 

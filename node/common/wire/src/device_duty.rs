@@ -4,8 +4,8 @@ use portcullis_domain::command::{ExternalBody, ExternalCommand, TargetingCommand
 use portcullis_domain::device_duty::DutyChange;
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::{DeviceId, EntryNo, LaneId, Timestamp};
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::version::Rule;
+use portcullis_ledger::Ledger;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::DeviceDutyAction as Action;
 

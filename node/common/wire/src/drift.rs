@@ -3,8 +3,8 @@
 use portcullis_domain::command::{ExternalBody, ExternalCommand};
 use portcullis_domain::drift::{ActiveDriftAlarm, Chart, ChartKey, Trend};
 use portcullis_domain::evidence::Modality;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::policy::{DriftBaseline, SENSOR_KINDS_MAX, Share, ShareBaseline, WeightBaseline};
+use portcullis_ledger::Ledger;
 use portcullis_proto::v1 as pb;
 
 use crate::context::decode_context;

@@ -12,6 +12,7 @@ mod lane_work;
 mod log_key;
 mod movement;
 mod pilot;
+mod plain;
 mod policy;
 mod privacy;
 mod reconciliation;
@@ -25,13 +26,13 @@ mod stop;
 mod targeting;
 mod visit;
 
-use portcullis_domain::event::{Actor, Event, Leaf, events_in};
+use portcullis_domain::event::{Actor, Disclosure, Event, Leaf, events_in};
 use portcullis_domain::id::EntryNo;
 use portcullis_domain::merkle::leaf_hash;
 use portcullis_proto::v1 as pb;
 
 use crate::announcement::encode_digest;
-use crate::audience::{Audience, DisclosedSummary, Disclosure};
+use crate::audience::{Audience, DisclosedSummary};
 use crate::json::event_json;
 use crate::vocabulary::encode_actor_key;
 
@@ -82,11 +83,13 @@ pub fn encode_event_for(audience: Audience, entry: EntryNo, leaf: &Leaf) -> pb::
 
 /// Converts an event to its kind-specific protobuf message.
 ///
-/// Event kinds are grouped into areas, such as `Cluster` or `Lane`, and each area has its own module. Those modules'
-/// `match` expressions end with `events_outside!` instead of a wildcard, so that an event without a conversion is a
-/// compile error.
+/// An event that is not in the table of plain events is encoded by the module of its area, such as `Cluster` or `Lane`.
+/// A test fails for an event that has neither.
 fn encode_details(entry: EntryNo, leaf: &Leaf, audience: Audience) -> Option<pb::event::Details> {
     let event = &leaf.event;
+    if let Some(details) = plain::encode_details(event) {
+        return Some(details);
+    }
     match event {
         events_in!(Cluster) => cluster::encode_details(event, audience),
         events_in!(Lane) => lane::encode_details(event),

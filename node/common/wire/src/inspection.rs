@@ -18,11 +18,11 @@ use portcullis_domain::fusion::{Reason, Verdict, applicable_requirements};
 use portcullis_domain::gate::Blocker;
 use portcullis_domain::id::{Digest, EntryNo, PassNo, Timestamp};
 use portcullis_domain::inspection::{Adjudication, Conclusion, Inspection, Stage};
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::policy::{Policy, Tier};
 use portcullis_domain::rescan::GrantedRescan;
 use portcullis_domain::ruling::Awaited;
+use portcullis_ledger::Ledger;
 use portcullis_proto::v1 as pb;
 
 use crate::air::{encode_air, encode_gases};
@@ -150,7 +150,7 @@ pub fn encode_inspection_for(
     let (custom, built_in): (BTreeSet<_>, BTreeSet<_>) = required.partition(|item| item.custom_name().is_some());
     let is_visible = |finding: &&Finding| match finding.code {
         FindingCode::HiddenInExercise => false,
-        _ if crate::audience::is_for_customs_only(finding) => audience == Audience::Customs,
+        _ if finding.is_for_customs_only() => audience == Audience::Customs,
         FindingCode::Simulated => exercise.is_some(),
         _ => true,
     };

@@ -2,7 +2,7 @@
 
 use portcullis_domain::command::{ExternalBody, ExternalCommand};
 use portcullis_domain::id::{Digest, NodeId};
-use portcullis_domain::ledger::Ledger;
+use portcullis_ledger::Ledger;
 use portcullis_proto::v1 as pb;
 
 use crate::context::decode_context;

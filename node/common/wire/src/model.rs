@@ -6,9 +6,9 @@ use portcullis_domain::command::{ExternalBody, ExternalCommand};
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::Digest;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::model::Model;
 use portcullis_domain::policy::Policy;
+use portcullis_ledger::Ledger;
 use portcullis_proto::v1 as pb;
 
 use crate::announcement::encode_digest;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use portcullis_domain::ledger::{CycleBasis, Ledger, Workload, WorkloadContainer, WorkloadLane};
+use portcullis_ledger::{CycleBasis, Ledger, Workload, WorkloadContainer, WorkloadLane};
 use portcullis_planning::outlook::{Estimate, Outlook, Prospect, QueuePoint, Remedy, RemedyKind, waits_now};
 use portcullis_proto::v1 as pb;
 

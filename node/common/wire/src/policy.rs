@@ -8,7 +8,6 @@ use portcullis_domain::evidence::{Modality, ThreatFamily};
 use portcullis_domain::exchange::{ExchangeRate, ExchangeRates, RATES_MAX};
 use portcullis_domain::gas::GASES_MAX;
 use portcullis_domain::id::Digest;
-use portcullis_domain::ledger::{Activation, Ledger};
 use portcullis_domain::manifest::TEXT_MAX;
 use portcullis_domain::policy::{
     CALIBRATION_POINTS_MAX, CUSTOM_FAMILIES_MAX, CalibrationPoint, Coefficient, Difference, EarlyStopping, FamilyRule,
@@ -17,6 +16,7 @@ use portcullis_domain::policy::{
 };
 use portcullis_domain::rescan::RescanPolicy;
 use portcullis_domain::ruling::FourEyesRule;
+use portcullis_ledger::{Activation, Ledger};
 use portcullis_proto::v1 as pb;
 
 use crate::announcement::encode_digest;

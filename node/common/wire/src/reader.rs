@@ -16,7 +16,7 @@ use portcullis_domain::access::{Grant, Role};
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::id::{TerminalId, Timestamp};
 use portcullis_domain::inspection::Inspection;
-use portcullis_domain::ledger::Ledger;
+use portcullis_ledger::Ledger;
 use portcullis_proto::v1 as pb;
 
 pub use self::custody::{Custody, Whereabouts, container_of};

@@ -4,7 +4,7 @@ use portcullis_domain::casework::NOTE_BYTES_MAX;
 use portcullis_domain::id::{Principal, Timestamp};
 use portcullis_domain::image_review::{ImageReport, ImageVerdict, MARKS_MAX};
 use portcullis_domain::inspection::{Inspection, RecordedEvidence};
-use portcullis_domain::ledger::Ledger;
+use portcullis_ledger::Ledger;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::get_reading_room_response::{Analyst, Dispute};
 

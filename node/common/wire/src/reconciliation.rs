@@ -3,9 +3,9 @@
 
 use portcullis_domain::command::{CallChange, ExternalBody, ExternalCommand, VisitCommand};
 use portcullis_domain::id::InspectionNo;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::outcome::Answer;
 use portcullis_domain::visit::Cause;
+use portcullis_ledger::Ledger;
 use portcullis_proto::v1 as pb;
 
 use crate::audience::Audience;

@@ -4,10 +4,10 @@
 use portcullis_domain::command::{ExternalBody, ExternalCommand, RecoveryCommand};
 use portcullis_domain::event::Event;
 use portcullis_domain::id::{ClusterId, EntryNo};
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::manifest::TEXT_MAX;
 use portcullis_domain::recovery::{Check, Confirmation, Entry, EntryState, Lost, MAX_CONTAINERS_PER_REPORT};
 use portcullis_domain::visit::{Agency, StopTarget};
+use portcullis_ledger::Ledger;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::recovery_entry::{self, Kind, State};
 

@@ -1,8 +1,8 @@
 //! Conversions for the retention rules and replica count of raw readings.
 
 use portcullis_domain::command::{ExternalBody, ExternalCommand};
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::retention::{FREE_PERCENT_MAX, Retention};
+use portcullis_ledger::Ledger;
 use portcullis_proto::v1 as pb;
 
 use crate::context::decode_context;

@@ -5,9 +5,9 @@ use std::cmp::Reverse;
 use portcullis_domain::command::{ExternalBody, ExternalCommand, RolloutCommand};
 use portcullis_domain::explanation::describe_reason;
 use portcullis_domain::id::{Digest, LaneId, Timestamp};
-use portcullis_domain::ledger::{Ending, Ledger, Run};
 use portcullis_domain::manifest::TEXT_MAX;
 use portcullis_domain::rollout::{Band, Canary, Comparison, Evaluation, FairnessCheck, Requirements, Side};
+use portcullis_ledger::{Ending, Ledger, Run};
 use portcullis_proto::v1 as pb;
 
 use crate::announcement::encode_digest;

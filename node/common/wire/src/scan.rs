@@ -11,8 +11,8 @@ use portcullis_domain::drift::ChartKey;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::{DeviceId, InspectionNo, LaneId, Timestamp};
-use portcullis_domain::ledger::{Ledger, Scanner, ScannerState};
 use portcullis_domain::scan::{FileKind, ImageSetup, Order, PassTiming, Scan, ScanFile, ScannerSpec};
+use portcullis_ledger::{Ledger, Scanner, ScannerState};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::scan_file::Kind;
 

@@ -1,8 +1,8 @@
 //! Converts scan waivers.
 
 use portcullis_domain::id::Timestamp;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::scan_waiver::{CONTAINERS_MAX, WaiverChange, WaiverTerms};
+use portcullis_ledger::Ledger;
 use portcullis_proto::v1 as pb;
 
 use crate::invalid::{self, InvalidField};

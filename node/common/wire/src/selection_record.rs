@@ -3,8 +3,8 @@
 
 use portcullis_domain::id::{RuleNo, Timestamp};
 use portcullis_domain::inspection::Inspection;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::selection::{CERTAIN_PPM, Channel, DailyCounts, Draw, Ground, Selection, draw};
+use portcullis_ledger::Ledger;
 use portcullis_proto::v1 as pb;
 use prost::bytes::Bytes;
 

@@ -7,8 +7,8 @@ use portcullis_domain::access::{Name, NameKind};
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::command::{ExternalBody, ExternalCommand, TargetingCommand};
 use portcullis_domain::id::{InspectionNo, ListName, Principal, Timestamp};
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::sharing::{Change, ChangeKind, Partner, SharedList};
+use portcullis_ledger::Ledger;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::event::{self as pb_event, Details};
 

@@ -1,8 +1,8 @@
 //! Conversions for stops: holds on bills of lading, and holds by agencies other than customs.
 
-use portcullis_domain::ledger::{AgencyHoldRecord, Ledger};
 use portcullis_domain::routing::BillNo;
 use portcullis_domain::visit::{Agency, Stop, StopKey, StopTarget};
+use portcullis_ledger::{AgencyHoldRecord, Ledger};
 use portcullis_proto::v1 as pb;
 
 use crate::announcement::decode_equipment;

@@ -3,9 +3,9 @@
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::{Digest, Principal, RuleName, RuleNo, Timestamp};
 use portcullis_domain::inspection::Inspection;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::selection::{Channel, Hold};
 use portcullis_domain::targeting::{Action, Condition, RuleRecord, RuleSpec, Urgency};
+use portcullis_ledger::Ledger;
 use portcullis_proto::v1 as pb;
 use prost::bytes::Bytes;
 

@@ -6,7 +6,7 @@ use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::{InspectionNo, Timestamp};
 use portcullis_domain::inspection::{Inspection, Stage};
 use portcullis_domain::instruction::{Instruction, WayOut};
-use portcullis_domain::ledger::Ledger;
+use portcullis_ledger::Ledger;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::container_instruction::{self, Action};
 

@@ -4,8 +4,8 @@ use portcullis_domain::checks::{Check, CheckState};
 use portcullis_domain::device_duty::MeasuringDevice;
 use portcullis_domain::id::{InspectionNo, NodeId};
 use portcullis_domain::inspection::Inspection;
-use portcullis_domain::ledger::{Ledger, UpgradeBlocker};
 use portcullis_domain::version::Version;
+use portcullis_ledger::{Ledger, UpgradeBlocker};
 use portcullis_proto::v1 as pb;
 
 use crate::audience::Audience;

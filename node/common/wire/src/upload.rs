@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use portcullis_domain::command::{DocumentCommand, ExternalBody, ExternalCommand};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::Digest;
-use portcullis_domain::ledger::{ExitPreview, OrderEffect};
 use portcullis_domain::manifest::{Manifest, PartyDetails, PartyRole, Personal};
 use portcullis_domain::outcome::Applied;
 use portcullis_domain::report::ReportKind;
+use portcullis_ledger::{ExitPreview, OrderEffect};
 use portcullis_proto::v1 as pb;
 
 use crate::announcement::decode_equipment;

@@ -3,8 +3,8 @@
 use portcullis_domain::access::{Name, NameKind, Role};
 use portcullis_domain::command::{ExternalBody, ExternalCommand, UserCommand};
 use portcullis_domain::id::{InvalidId, Principal, Timestamp};
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::user::UserChange;
+use portcullis_ledger::Ledger;
 use portcullis_proto::v1 as pb;
 
 use crate::access::{decode_role, encode_grant};

@@ -14,8 +14,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use portcullis_domain::id::Digest;
-use portcullis_domain::ledger::Ledger;
-use portcullis_domain::replica_placement::{ReadingEvent, decode_reading_event};
+use portcullis_ledger::Ledger;
+use portcullis_ledger::replica_placement::{ReadingEvent, decode_reading_event};
 
 use crate::blobs::Blobs;
 use crate::decision_log::bundle::{BUNDLE_LEAVES, Bundle};

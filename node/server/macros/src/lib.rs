@@ -1,9 +1,14 @@
-//! The [`macro@grpc_service`] attribute, which shortens the compile time of the node's gRPC services.
+//! The [`macro@grpc_service`] attribute, which generates plain write handlers and shortens the compile time of the
+//! node's gRPC services.
 
 use proc_macro::TokenStream;
 use quote::{format_ident, quote};
 use syn::parse::Nothing;
-use syn::{Error, FnArg, ImplItem, ItemImpl, ReturnType, Signature, Type, parse_macro_input, parse_quote};
+use syn::punctuated::Punctuated;
+use syn::{
+    Error, FieldValue, FnArg, ImplItem, ItemImpl, Member, ReturnType, Signature, Token, Type, parse_macro_input,
+    parse_quote,
+};
 
 /// Replaces `#[tonic::async_trait]` on the implementation of a generated gRPC service.
 ///
@@ -12,6 +17,15 @@ use syn::{Error, FnArg, ImplItem, ItemImpl, ReturnType, Signature, Type, parse_m
 /// private trait and boxes its future there, where no bounds apply. A call still allocates once.
 ///
 /// A method's attributes move with its body, so `#[cfg]` on a method is not supported.
+///
+/// A method that only decodes a command, writes it and replies with `applied` needs no body. List it inside the `impl`,
+/// by its protobuf name and its decoder:
+///
+/// ```text
+/// writes! {
+///     ShelveAlarm: decode_shelve_alarm,
+/// }
+/// ```
 #[proc_macro_attribute]
 pub fn grpc_service(arguments: TokenStream, item: TokenStream) -> TokenStream {
     parse_macro_input!(arguments as Nothing);
@@ -23,6 +37,19 @@ fn expand(mut service: ItemImpl) -> syn::Result<TokenStream> {
         let message = "expected `impl Service for Type` without generics; use `#[tonic::async_trait]` instead";
         return Err(Error::new_spanned(service.impl_token, message));
     };
+    let mut items = Vec::new();
+    for item in std::mem::take(&mut service.items) {
+        match item {
+            ImplItem::Macro(list) if list.mac.path.is_ident("writes") => {
+                let rows = list
+                    .mac
+                    .parse_body_with(Punctuated::<FieldValue, Token![,]>::parse_terminated)?;
+                items.extend(rows.iter().map(write_handler).collect::<syn::Result<Vec<_>>>()?);
+            }
+            other => items.push(other),
+        }
+    }
+    service.items = items;
     let (mut declarations, mut definitions) = (Vec::new(), Vec::new());
     for item in &mut service.items {
         let ImplItem::Fn(method) = item else { continue };
@@ -62,6 +89,31 @@ fn expand(mut service: ItemImpl) -> syn::Result<TokenStream> {
         };
     };
     Ok(expanded.into())
+}
+
+/// Expands a row of `writes!`.
+fn write_handler(row: &FieldValue) -> syn::Result<ImplItem> {
+    let (Member::Named(method), Some(_), decode) = (&row.member, row.colon_token, &row.expr) else {
+        return Err(Error::new_spanned(row, "expected `MethodName: decode_function`"));
+    };
+    let mut name = String::new();
+    for letter in method.to_string().chars() {
+        if letter.is_ascii_uppercase() && !name.is_empty() {
+            name.push('_');
+        }
+        name.push(letter.to_ascii_lowercase());
+    }
+    let name = format_ident!("{name}", span = method.span());
+    let (request, response) = (format_ident!("{}Request", method), format_ident!("{}Response", method));
+    Ok(parse_quote! {
+        async fn #name(
+            &self,
+            request: ::tonic::Request<::portcullis_proto::v1::#request>,
+        ) -> Result<::tonic::Response<::portcullis_proto::v1::#response>, ::tonic::Status> {
+            let (_, applied) = self.core.write_request(request, #decode).await?;
+            Ok(::tonic::Response::new(::portcullis_proto::v1::#response { applied: Some(applied) }))
+        }
+    })
 }
 
 fn request_and_response(signature: &Signature) -> syn::Result<(&Type, &Type)> {

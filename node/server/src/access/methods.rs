@@ -6,18 +6,8 @@ use portcullis_domain::access::Role::{
     Police, PrivacyOfficer, SeniorOfficer, System, Viewer,
 };
 use portcullis_domain::access::{Name, NameKind};
-use portcullis_domain::approval::RequestKey;
-use portcullis_domain::command::{
-    ExternalBody, ImageReviewCommand, PlanningCommand, RecoveryCommand, RolloutCommand, ScanCommand, TargetingCommand,
-    VisitCommand, WebhookCommand,
-};
-use portcullis_domain::device_duty::DutyChange;
+use portcullis_domain::command::{Authority, ExternalBody};
 use portcullis_domain::id::NodeId;
-use portcullis_domain::job::{JobChange, JobKind};
-use portcullis_domain::sharing::ChangeKind;
-use portcullis_domain::targeting::Action;
-use portcullis_domain::user::UserChange;
-use portcullis_domain::visit::Agency;
 
 /// The callers that may use a method.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -107,8 +97,6 @@ pub(crate) const SCAN_SUBMITTERS: &[Role] = &[Device, Operator];
 /// Roles that practise on cleared scans.
 pub(crate) const TRAINEES: &[Role] = &[Officer, SeniorOfficer, Auditor, Analyst, Role::ImageAnalyst];
 const OPERATOR_ROLES: &[Role] = &[Operator, Administrator];
-/// Roles that make a device optional or due: those that change the policy or the scanners.
-const DEVICE_DUTY_SETTERS: &[Role] = &[Operator, Analyst, Administrator];
 /// A terminal must not learn when a missed check stops nothing.
 pub(crate) const DEVICE_DUTY_READERS: &[Role] = &[
     Viewer,
@@ -266,7 +254,7 @@ pub const METHODS: &[(&str, Callers)] = &[
     ("JobService/SetBackupSchedule", Callers::Roles(&[Role::Worker])),
     ("JobService/UpdateJob", Callers::Roles(&[Role::Worker])),
     ("LaneService/Attach", Callers::Devices),
-    // `callers_for_command` divides the actions among these roles.
+    // `DutyChange::roles` divides the actions among these roles.
     (
         "LaneService/ChangeDeviceDuty",
         Callers::Roles(&[Officer, SeniorOfficer, Operator, Analyst, Administrator]),
@@ -651,185 +639,20 @@ pub(crate) fn qualified_name(path: &str) -> Option<&'static str> {
 
 /// Returns the permitted callers of the method at `path`, or `None` if it is not in the table.
 pub(crate) fn allowed_callers(path: &str) -> Option<Callers> {
-    let method = path.strip_prefix("/portcullis.v1.")?;
+    callers_of(path.strip_prefix("/portcullis.v1.")?)
+}
+
+fn callers_of(method: &str) -> Option<Callers> {
     let row = METHODS.binary_search_by_key(&method, |(name, _)| name).ok()?;
     Some(METHODS[row].1)
 }
 
-/// The roles that place and lift an agency's holds.
-pub(crate) fn agency_roles(agency: Agency) -> &'static [Role] {
-    match agency {
-        Agency::Customs => OFFICER_ROLES,
-        Agency::FoodSafety => &[FoodSafety],
-        Agency::Police => &[Police],
-    }
-}
-
-/// Returns the callers that may submit a command, based on the corresponding API method.
+/// Returns the callers that may submit a command.
 pub(crate) fn callers_for_command(body: &ExternalBody) -> Callers {
-    let method = match body {
-        ExternalBody::Announce(_) => "InspectionService/Announce",
-        ExternalBody::Document(_) => "DocumentService/SubmitDocument",
-        ExternalBody::Amend { .. } => "InspectionService/AmendAnnouncement",
-        ExternalBody::Withdraw { .. } => "InspectionService/WithdrawAnnouncement",
-        ExternalBody::Adjudicate { .. } | ExternalBody::Decide { .. } => "InspectionService/Adjudicate",
-        ExternalBody::Reserve { .. } => "InspectionService/ReserveInspection",
-        ExternalBody::ReportDeparture { .. } => "InspectionService/ReportDeparture",
-        ExternalBody::RecordExit { .. } => "TerminalService/ReportExit",
-        ExternalBody::Visit(command) => match command {
-            VisitCommand::RecordArrival { .. } => "VisitService/RecordArrival",
-            VisitCommand::RecordExit { .. } => "TerminalService/ReportExit",
-            VisitCommand::PermitMove { .. } => "VisitService/PermitMove",
-            VisitCommand::CancelPermit { .. } => "VisitService/CancelPermit",
-            VisitCommand::Close { .. } => "VisitService/CloseVisit",
-            VisitCommand::RetractExit { .. } => "VisitService/RetractExit",
-            VisitCommand::ChangeCall(change) if change.to.is_some() => "VisitService/MoveVesselCall",
-            VisitCommand::ChangeCall(_) => "VisitService/CancelVesselCall",
-            VisitCommand::SetStandingPermit { within_ms: None, .. } => "VisitService/CancelStandingPermit",
-            VisitCommand::SetStandingPermit { .. } => "VisitService/AddStandingPermit",
-            VisitCommand::WithdrawCause { .. } => "TargetingService/WithdrawCause",
-            VisitCommand::ConfirmDelivery { log_size: None, .. } => "VisitService/RetireGateway",
-            VisitCommand::ConfirmDelivery { .. } => "VisitService/ConfirmDelivery",
-            VisitCommand::RecordAir { .. } => "ExaminationService/RecordAir",
-            VisitCommand::ReportNqr { .. } => "ExaminationService/ReportNqr",
-            // A "stop" is another agency's hold, or a hold on a bill of lading.
-            VisitCommand::PlaceStop { key, .. } | VisitCommand::LiftStop { key, .. } => {
-                return Callers::Roles(agency_roles(key.agency));
-            }
-        },
-        ExternalBody::OpenLane { .. } | ExternalBody::SwitchLane { open: true, .. } => "LaneService/OpenLane",
-        ExternalBody::CloseLane { .. } | ExternalBody::SwitchLane { open: false, .. } => "LaneService/CloseLane",
-        ExternalBody::Scan(ScanCommand::Define(_) | ScanCommand::Install { .. }) => "ScanService/DefineScanner",
-        ExternalBody::Scan(ScanCommand::Remove(_)) => "ScanService/RemoveScanner",
-        // The other scan commands are issued by the `SubmitScan` and `IdentifyScan` handlers, which check the caller's
-        // role at the terminal themselves.
-        ExternalBody::Scan(_) => return Callers::Devices,
-        ExternalBody::Recovery(RecoveryCommand::Report { .. }) => "RecoveryService/ReportStopped",
-        ExternalBody::Recovery(RecoveryCommand::PlaceHolds(_)) => "RecoveryService/PlaceRecoveryHolds",
-        ExternalBody::Recovery(RecoveryCommand::Confirm { .. }) => "RecoveryService/ConfirmRecovery",
-        ExternalBody::ImageReview(command) => match command {
-            ImageReviewCommand::StartDuty { .. } => "ReadingRoomService/StartDuty",
-            ImageReviewCommand::EndDuty { .. } => "ReadingRoomService/EndDuty",
-            ImageReviewCommand::Read { .. } => "ReadingRoomService/SubmitImageVerdict",
-            ImageReviewCommand::Arbitrate { .. } => "ReadingRoomService/ArbitrateImage",
-        },
-        ExternalBody::Planning(PlanningCommand::ChangeCalendar { .. }) => "PlanningService/ChangeLaneCalendar",
-        ExternalBody::Planning(PlanningCommand::SetServiceStandard { .. }) => "PlanningService/SetServiceStandard",
-        ExternalBody::DefineLane(_) => "LaneService/DefineLane",
-        ExternalBody::RemoveLane { .. } => "LaneService/RemoveLane",
-        ExternalBody::AddModel(_) => "PolicyService/AddModel",
-        ExternalBody::AddPolicy(_) | ExternalBody::ActivatePolicy { .. } | ExternalBody::AdoptPolicy { .. } => {
-            "PolicyService/ActivatePolicy"
-        }
-        ExternalBody::Rollout(command) => match command {
-            RolloutCommand::Propose { .. } => "RolloutService/ProposePolicy",
-            RolloutCommand::Approve { .. } => "RolloutService/ApprovePolicy",
-            RolloutCommand::Start { .. } => "RolloutService/StartRollout",
-            RolloutCommand::Stop { .. } => "RolloutService/StopRollout",
-            RolloutCommand::Require { .. } => "RolloutService/SetRolloutRequirements",
-            RolloutCommand::RecordResults(_) => "PilotService/RecordReferenceResults",
-            RolloutCommand::SetLaneMode { .. } => "RolloutService/SetLaneMode",
-        },
-        ExternalBody::Webhook { command, .. } => match command {
-            WebhookCommand::Add { .. } => "WebhookService/AddWebhook",
-            WebhookCommand::Remove => "WebhookService/RemoveWebhook",
-            WebhookCommand::Replay { .. } => "WebhookService/ReplayWebhook",
-            WebhookCommand::RotateSecret { .. } => "WebhookService/RotateWebhookSecret",
-        },
-        ExternalBody::ResetChart { .. } => "PolicyService/ResetChart",
-        ExternalBody::AcknowledgeAlarm { .. } => "AlarmService/AcknowledgeAlarm",
-        ExternalBody::ShelveAlarm { .. } => "AlarmService/ShelveAlarm",
-        ExternalBody::SetRetention { .. } => "ReadingService/SetRetention",
-        ExternalBody::GrantRole { .. } => "AccessService/GrantRole",
-        ExternalBody::RevokeRole { .. } => "AccessService/RevokeRole",
-        ExternalBody::MakeLoginLink { .. } => "LoginService/CreateLoginLink",
-        ExternalBody::BeginSession { .. } | ExternalBody::UseSession { .. } => "LoginService/FinishLogin",
-        ExternalBody::EndSessions { .. } => "LoginService/EndSessions",
-        ExternalBody::DrainNode { .. } => "ClusterService/DrainNode",
-        ExternalBody::UndrainNode { .. } => "ClusterService/UndrainNode",
-        ExternalBody::AddStandby { .. } => "ClusterService/DemoteNode",
-        ExternalBody::AddNode { .. } | ExternalBody::RemoveNode { .. } => "ClusterService/RemoveNode",
-        ExternalBody::FinishUpgrade { .. } => "ClusterService/FinishUpgrade",
-        ExternalBody::BeginDrill { .. } => "DrillService/BeginDrill",
-        ExternalBody::ApproveDrill { .. } => "DrillService/ApproveDrill",
-        ExternalBody::SetDrillRules { .. } => "DrillService/SetDrillRules",
-        ExternalBody::EndDrill { .. } => "DrillService/EndDrill",
-        ExternalBody::BindAccount { .. } => "AccessService/BindAccount",
-        ExternalBody::User(command) => match command.change {
-            UserChange::Invited { reset: false, .. } => "UserService/InviteUser",
-            UserChange::Invited { reset: true, .. } => "UserService/ResetUser",
-            UserChange::Enrolled { .. } => "UserService/EnrolUser",
-            UserChange::CodeAttempted { .. } | UserChange::Authenticated { .. } => "UserService/AuthenticateUser",
-            UserChange::Confirmed { .. } => "UserService/ConfirmUser",
-            UserChange::Removed { .. } => "UserService/RemoveUser",
-        },
-        ExternalBody::AuthorizeRemoval { .. } => "InspectionService/AuthorizeRemoval",
-        ExternalBody::SetCopies { .. } => "ReadingService/SetReadingCopies",
-        ExternalBody::RetireLogKey { .. } => "LogService/RotateLogKey",
-        ExternalBody::ConfigureMail { .. } => "MailService/SetMail",
-        ExternalBody::PutInstallation { .. } => "InstallationService/PutInstallation",
-        ExternalBody::RequestCertificate { .. } => "InstallationService/RequestCertificate",
-        ExternalBody::MarkDrill { .. } => "DrillService/MarkDrill",
-        ExternalBody::Job(change) => match change {
-            JobChange::Request(spec) if spec.kind() == JobKind::Training => "JobService/RequestTraining",
-            JobChange::Request(_) => "JobService/RequestBackup",
-            JobChange::Cancel {
-                kind: JobKind::Training,
-                ..
-            } => return Callers::Roles(MODEL_TRAINERS),
-            JobChange::Cancel { .. } => return Callers::Roles(OPERATOR_ROLES),
-            JobChange::Update { .. } => "JobService/UpdateJob",
-            JobChange::Schedule(_) => "JobService/SetBackupSchedule",
-        },
-        ExternalBody::Targeting(command) => match command {
-            TargetingCommand::AddRule(_) => "TargetingService/AddRule",
-            TargetingCommand::RetireRule { .. } => "TargetingService/RetireRule",
-            TargetingCommand::ImportList(_) => "WatchlistService/ImportWatchlist",
-            TargetingCommand::RemoveList { .. } => "WatchlistService/RemoveWatchlist",
-            TargetingCommand::PlaceHold { .. } => return Callers::Roles(agency_roles(Agency::Customs)),
-            TargetingCommand::OrderScans { .. } => "UploadService/OrderScans",
-            TargetingCommand::ChangeScanWaiver { .. } => return Callers::Roles(OFFICER_ROLES),
-            TargetingCommand::ChangeDeviceDuty { change, .. } => match change {
-                DutyChange::MakeOptional | DutyChange::MakeDue => return Callers::Roles(DEVICE_DUTY_SETTERS),
-                DutyChange::ProposeWaiver { .. } | DutyChange::ConfirmWaiver(_) | DutyChange::EndWaiver => {
-                    return Callers::Roles(OFFICER_ROLES);
-                }
-            },
-            TargetingCommand::Refer { .. } => "ExaminationService/ReferInspection",
-            TargetingCommand::Approve { action, .. } => match action {
-                Action::Waive { .. } => "TargetingService/WaiveSelection",
-                Action::LiftHold { .. } => return Callers::Roles(agency_roles(Agency::Customs)),
-                Action::ReverseSeizure { .. } => "ExaminationService/ReverseSeizure",
-                Action::DismissHit { .. } => "WatchlistService/DismissHit",
-            },
-            TargetingCommand::Reject { request, .. } => match request {
-                RequestKey::LiftStop(key) => return Callers::Roles(agency_roles(key.agency)),
-                RequestKey::Action(_) | RequestKey::Withdrawal(_) => return Callers::Roles(OFFICER_ROLES),
-                RequestKey::Recovery => "RecoveryService/ConfirmRecovery",
-            },
-            TargetingCommand::RecordExamination { .. } => "ExaminationService/RecordExamination",
-            TargetingCommand::AddPhoto { .. } => "ExaminationService/AddPhoto",
-            TargetingCommand::Erase { .. } => "PrivacyService/ErasePersonalData",
-            TargetingCommand::SetLegalHold { .. } => "PrivacyService/SetLegalHold",
-            TargetingCommand::SetPrivacyRetention { .. } => "PrivacyService/SetPrivacyRetention",
-            TargetingCommand::AddNote { .. } => "CaseworkService/AddNote",
-            TargetingCommand::RetractNote { .. } => "CaseworkService/RetractNote",
-            TargetingCommand::Reassign { .. } => "CaseworkService/ReassignInspection",
-            TargetingCommand::Sharing(change) => match change.kind {
-                ChangeKind::Grant(_) => "SharingService/GrantShare",
-                ChangeKind::Rotate => "SharingService/RotateShare",
-                ChangeKind::Revoke => "SharingService/RevokeShare",
-                ChangeKind::AddPartner(_) => "SharingService/AddPartner",
-                ChangeKind::RemovePartner => "SharingService/RemovePartner",
-            },
-            TargetingCommand::SetOfficeName(_) | TargetingCommand::SetManifests { .. } => {
-                "CaseworkService/SetOfficeName"
-            }
-            TargetingCommand::ReplaceDrawKey { .. } => "AccessService/ReplaceDrawKey",
-            TargetingCommand::SetSafetyInstruction(_) => "CaseworkService/SetSafetyInstruction",
-        },
-    };
-    allowed_callers(&format!("/portcullis.v1.{method}")).unwrap_or(Callers::Roles(&[]))
+    match body.authority() {
+        Authority::Method(method) => callers_of(method).unwrap_or(Callers::Roles(&[])),
+        Authority::Roles(roles) => Callers::Roles(roles),
+    }
 }
 
 #[cfg(test)]
@@ -837,7 +660,8 @@ mod tests {
     use std::collections::BTreeSet;
 
     use portcullis_domain::codec::from_bytes;
-    use portcullis_domain::command::{Command, CommandBody, ExternalCommand};
+    use portcullis_domain::command::{Command, CommandBody, ExternalCommand, TargetingCommand, VisitCommand};
+    use portcullis_domain::device_duty::DutyChange;
     use prost::Message as _;
 
     use super::*;
@@ -873,6 +697,12 @@ mod tests {
                 let mut line = format!("{} {name} {version:?}", file.file_stem().unwrap().display());
                 if let CommandBody::External(mut external) = command {
                     let callers = callers_for_command(&external.body);
+                    if let Authority::Method(method) = external.body.authority() {
+                        assert!(
+                            callers_of(method).is_some(),
+                            "{name} names {method}, which the API lacks"
+                        );
+                    }
                     let is_erasable = external.body.erasable_reason_mut().is_some();
                     line += &format!("{} {callers:?}", if is_erasable { " erasable" } else { "" });
                 }
@@ -965,7 +795,7 @@ mod tests {
     #[test]
     fn other_agencies_can_manage_only_their_own_holds() {
         use portcullis_domain::id::Digest;
-        use portcullis_domain::visit::{StopKey, StopTarget};
+        use portcullis_domain::visit::{Agency, StopKey, StopTarget};
         for role in [FoodSafety, Police] {
             let allowed = METHODS
                 .iter()

@@ -11,8 +11,8 @@ use portcullis_domain::command::{ClusterCommand, CommandBody};
 use portcullis_domain::detail;
 use portcullis_domain::detail::Detail;
 use portcullis_domain::id::NodeId;
-use portcullis_domain::ledger::Ledger;
 use portcullis_identity::backup_key::{BACKUP_KEY_FILE, BackupKeys};
+use portcullis_ledger::Ledger;
 use tokio_util::sync::CancellationToken;
 
 use super::status::{ERASURE_BLOCKED_FILE, FAILURE_FILE, STORED_FILE, is_only_on_data_device};

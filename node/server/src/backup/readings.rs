@@ -7,7 +7,7 @@ use std::sync::Arc;
 use anyhow::Context as _;
 use portcullis_consensus::{HistoryReader, ReferencedReadings, StdDisk, StoredReadings};
 use portcullis_domain::id::{Digest, InspectionNo};
-use portcullis_domain::replica_placement::ReadingEvent;
+use portcullis_ledger::replica_placement::ReadingEvent;
 
 use super::{BATCH_BYTES, RunningNodes};
 

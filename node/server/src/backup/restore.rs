@@ -8,7 +8,7 @@ use std::sync::Arc;
 use anyhow::{Context as _, ensure};
 use portcullis_consensus::{Disk as _, HistoryReader, HistoryWriter, Member, StdDisk};
 use portcullis_domain::id::{ClusterId, NodeId};
-use portcullis_domain::ledger::Ledger;
+use portcullis_ledger::Ledger;
 
 use super::{
     Backup, MissingPersonalRecords, access_log, copy_file, create_private_dir, is_absent_or_empty, list_dir,

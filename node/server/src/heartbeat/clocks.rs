@@ -1,7 +1,7 @@
 //! Measures clock skew from heartbeat responses.
 
-use portcullis_domain::health_alarms::MAX_CLOCK_SKEW_MS;
 use portcullis_domain::id::NodeId;
+use portcullis_ledger::health_alarms::MAX_CLOCK_SKEW_MS;
 use tokio::time::Instant;
 
 use super::Heartbeats;

@@ -1,9 +1,9 @@
 //! Pure functions that evaluate heartbeats.
 
 use portcullis_domain::id::{CommandNo, Incarnation, NodeId};
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::outcome::Refusal;
 use portcullis_domain::{roster, version};
+use portcullis_ledger::Ledger;
 
 /// Whether `count` of the voters are a quorum.
 pub(crate) fn is_quorum(count: usize, voters: usize) -> bool {

@@ -10,7 +10,7 @@ use portcullis_consensus::Consensus;
 use portcullis_domain::codec;
 use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::id::{EntryNo, InspectionNo, TerminalId};
-use portcullis_domain::ledger::InstructionDependency;
+use portcullis_ledger::InstructionDependency;
 use portcullis_proto::v1 as pb;
 use portcullis_wire::terminal::{concerns_terminals, encode_absent_container};
 

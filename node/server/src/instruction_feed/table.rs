@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::{EntryNo, InspectionNo, TerminalId, Timestamp};
-use portcullis_domain::ledger::{InstructionContext, InstructionDependency, Ledger};
+use portcullis_ledger::{InstructionContext, InstructionDependency, Ledger};
 use portcullis_proto::v1 as pb;
 use portcullis_wire::terminal::{concerns_terminals, encode_absent_container, encode_container_instruction};
 

@@ -17,8 +17,8 @@ use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::command::{ClusterCommand, CommandBody};
 use portcullis_domain::detail;
 use portcullis_domain::detail::Detail;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::mail::Outbox;
+use portcullis_ledger::Ledger;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 

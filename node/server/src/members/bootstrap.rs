@@ -7,10 +7,10 @@ use portcullis_domain::codec::from_bytes;
 use portcullis_domain::command::{ClusterCommand, Command, CommandBody, ExternalBody};
 use portcullis_domain::event::Leaf;
 use portcullis_domain::id::{ClusterId, NodeId, Timestamp};
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::outcome::Outcome;
 use portcullis_domain::policy::Policy;
 use portcullis_domain::version::Version;
+use portcullis_ledger::Ledger;
 use tokio_util::sync::CancellationToken;
 
 use crate::actor_ports::command_without_timestamp;

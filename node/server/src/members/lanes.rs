@@ -11,9 +11,9 @@ use portcullis_domain::codec::to_bytes;
 use portcullis_domain::command::ExternalBody;
 use portcullis_domain::id::Digest;
 use portcullis_domain::lane::LaneSpec;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::outcome::{Outcome, RefusalReason};
 use portcullis_domain::placement::ActorKey;
+use portcullis_ledger::Ledger;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 

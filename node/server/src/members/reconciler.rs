@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use portcullis_consensus::{ChangeError, Consensus, Member, Members};
 use portcullis_domain::id::NodeId;
-use portcullis_domain::ledger::Ledger;
+use portcullis_ledger::Ledger;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 

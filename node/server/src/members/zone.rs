@@ -5,7 +5,7 @@ use std::time::Duration;
 use portcullis_consensus::Consensus;
 use portcullis_domain::command::{ClusterCommand, CommandBody};
 use portcullis_domain::id::NodeId;
-use portcullis_domain::ledger::Ledger;
+use portcullis_ledger::Ledger;
 use tokio_util::sync::CancellationToken;
 
 use crate::actor_ports::command_without_timestamp;

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use portcullis_domain::command::{ClusterCommand, CommandBody};
 use portcullis_domain::id::{Digest, InspectionNo, Timestamp};
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::outcome::Outcome;
 use portcullis_domain::privacy::{ERASE_BATCH_MAX, Record};
+use portcullis_ledger::Ledger;
 use portcullis_personal::{Cutoffs, LinkedRecord};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;

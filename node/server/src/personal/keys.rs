@@ -6,10 +6,10 @@
 use std::time::Duration;
 
 use portcullis_domain::id::NodeId;
-use portcullis_domain::ledger::Ledger;
 use portcullis_identity::authority::replace_secret;
 use portcullis_identity::backup_key::{BackupKeys, Era};
 use portcullis_identity::recovery_key::{RecoveryKey, WRAPPING_KEY_FILE};
+use portcullis_ledger::Ledger;
 
 use super::PersonalData;
 

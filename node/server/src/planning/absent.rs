@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use portcullis_domain::id::{DeviceId, LaneId, Timestamp};
-use portcullis_domain::ledger::{Ledger, Workload};
 use portcullis_domain::placement::ActorKey;
+use portcullis_ledger::{Ledger, Workload};
 
 use crate::heartbeat::Heartbeats;
 

@@ -7,7 +7,7 @@ use portcullis_consensus::Consensus;
 use portcullis_domain::calendar::{UtcOffsets, WeeklyHours};
 use portcullis_domain::command::{ClusterCommand, PlanningStep};
 use portcullis_domain::id::Timestamp;
-use portcullis_domain::ledger::Ledger;
+use portcullis_ledger::Ledger;
 use tokio_util::sync::CancellationToken;
 
 use crate::clock::PortTime;

@@ -7,7 +7,7 @@ use std::time::Duration;
 use portcullis_actors::block_in_place;
 use portcullis_consensus::Consensus;
 use portcullis_domain::id::TerminalId;
-use portcullis_domain::ledger::{Ledger, Workload, WorkloadLane};
+use portcullis_ledger::{Ledger, Workload, WorkloadLane};
 use portcullis_planning::outlook::{Depth, Outlook, QueuePoint, Rehearsal};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::Instant;

@@ -12,8 +12,8 @@ use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::command::ClusterCommand;
 use portcullis_domain::detail;
 use portcullis_domain::id::NodeId;
-use portcullis_domain::ledger::Ledger;
 use portcullis_identity::{ExpectedPeer, FileError, Identity, IdentityFiles, NameRule};
+use portcullis_ledger::Ledger;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 

@@ -8,8 +8,8 @@ use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::command::ClusterCommand;
 use portcullis_domain::detail;
 use portcullis_domain::id::NodeId;
-use portcullis_domain::ledger::Ledger;
 use portcullis_identity::{Identity, Validity};
+use portcullis_ledger::Ledger;
 use tokio_util::sync::CancellationToken;
 
 use crate::alarms;

@@ -21,8 +21,8 @@ use futures::future::BoxFuture;
 use portcullis_config::NodeConfig;
 use portcullis_consensus::Consensus;
 use portcullis_domain::id::ClusterId;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::readiness::NotReady;
+use portcullis_ledger::Ledger;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 

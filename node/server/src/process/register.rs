@@ -8,12 +8,12 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use portcullis_consensus::Consensus;
 use portcullis_domain::id::{Digest, NodeId};
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::version::Version;
 use portcullis_identity::Identity;
 use portcullis_identity::authority::ISSUED_FILE;
 use portcullis_identity::authority::replicas::Lists;
 use portcullis_identity::register::{Membership, Register};
+use portcullis_ledger::Ledger;
 use serde::Deserialize;
 use tokio_util::sync::CancellationToken;
 

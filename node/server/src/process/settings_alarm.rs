@@ -8,7 +8,7 @@ use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::command::ClusterCommand;
 use portcullis_domain::detail;
 use portcullis_domain::id::NodeId;
-use portcullis_domain::ledger::Ledger;
+use portcullis_ledger::Ledger;
 use tokio_util::sync::CancellationToken;
 
 use crate::alarms;

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use portcullis_actors::block_in_place;
-use portcullis_domain::health_alarms::is_disk_nearly_full;
+use portcullis_ledger::health_alarms::is_disk_nearly_full;
 use portcullis_wire::status;
 use rustix::fs::{FallocateFlags, fallocate};
 use tokio::sync::watch;

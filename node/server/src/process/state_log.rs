@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use portcullis_consensus::{Consensus, Consistency};
 use portcullis_domain::alarm::{Alarm, AlarmKey};
-use portcullis_domain::ledger::Ledger;
+use portcullis_ledger::Ledger;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};

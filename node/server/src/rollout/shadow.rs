@@ -8,9 +8,9 @@ use portcullis_domain::event::Event;
 use portcullis_domain::fusion::Reason;
 use portcullis_domain::id::{EntryNo, InspectionNo};
 use portcullis_domain::inspection::Inspection;
-use portcullis_domain::ledger::{COMPARISONS_MAX, Ledger};
 use portcullis_domain::rebuilding::rebuild;
 use portcullis_domain::rollout::Comparison;
+use portcullis_ledger::{COMPARISONS_MAX, Ledger};
 use tokio_util::sync::CancellationToken;
 
 use super::Runner;

@@ -10,8 +10,8 @@ use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::command::ClusterCommand;
 use portcullis_domain::detail;
 use portcullis_domain::id::{CommandNo, Digest, InspectionNo, Timestamp};
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::targeting::WatchList;
+use portcullis_ledger::Ledger;
 use tokio::sync::watch::Receiver;
 use tokio::time::Instant;
 

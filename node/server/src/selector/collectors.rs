@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use portcullis_domain::id::ListName;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::manifest::PartyRole;
 use portcullis_domain::targeting::ListVersion;
+use portcullis_ledger::Ledger;
 use portcullis_wire::status;
 use tonic::Status;
 

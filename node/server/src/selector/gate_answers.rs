@@ -4,8 +4,8 @@
 use std::time::Duration;
 
 use portcullis_domain::inspection::Inspection;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::targeting::ListVersion;
+use portcullis_ledger::Ledger;
 
 use super::hits::DeclaredValue;
 use super::inputs::{has_new_hit, non_party_values};

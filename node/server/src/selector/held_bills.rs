@@ -10,8 +10,8 @@ use futures::future::join_all;
 use portcullis_domain::command::ClusterCommand;
 use portcullis_domain::id::InspectionNo;
 use portcullis_domain::inspection::Inspection;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::packed::PackedManifest;
+use portcullis_ledger::Ledger;
 use tokio::time::{Instant, sleep};
 
 use super::Selector;

@@ -7,10 +7,10 @@ use std::time::Duration;
 use portcullis_consensus::Consensus;
 use portcullis_detectors::manifest::{LoadSummary, TradeProfiles, VagueGoods, document_indicators, names_trader};
 use portcullis_domain::inspection::{Inspection, Stage};
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::manifest::PartyDetails;
 use portcullis_domain::policy::Policy;
 use portcullis_domain::search::Query;
+use portcullis_ledger::Ledger;
 
 use super::inputs::{GatheredInputs, main_trader};
 use crate::personal::{Lookup, NamedParty};

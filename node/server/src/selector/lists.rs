@@ -11,8 +11,8 @@ use portcullis_actors::block_in_place;
 use portcullis_consensus::Consensus;
 use portcullis_domain::backoff::Backoff;
 use portcullis_domain::id::{Digest, ListName};
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::targeting::ListVersion;
+use portcullis_ledger::Ledger;
 use portcullis_proto::v1 as pb;
 use portcullis_watchlist::{
     DEFAULT_THRESHOLD, Hit, Index, MAX_NAME_CHARS, Watchlist, memory_to_index, memory_to_read, read_stored_lists,

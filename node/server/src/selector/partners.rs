@@ -17,10 +17,10 @@ use portcullis_domain::command::ClusterCommand;
 use portcullis_domain::detail;
 use portcullis_domain::id::ListName;
 use portcullis_domain::inspection::Inspection;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::manifest::PartyDetails;
 use portcullis_domain::sharing::PARTNER_LIST_PREFIX;
 use portcullis_domain::targeting::ListVersion;
+use portcullis_ledger::Ledger;
 use portcullis_watchlist::normalize_identifier;
 use tokio_util::task::AbortOnDropHandle;
 

@@ -6,10 +6,10 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use portcullis_domain::id::{Digest, InspectionNo};
 use portcullis_domain::inspection::Inspection;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::packed::PackedManifest;
 use portcullis_domain::routing::Routing;
 use portcullis_domain::targeting::ListVersion;
+use portcullis_ledger::Ledger;
 
 use super::inputs::scanned_names;
 

@@ -14,9 +14,9 @@ use portcullis_domain::command::ClusterCommand;
 use portcullis_domain::event::Event;
 use portcullis_domain::id::{CommandNo, Digest, InspectionNo, RuleNo};
 use portcullis_domain::inspection::{Inspection, Stage};
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::selection::ListHit;
 use portcullis_domain::targeting::ListVersion;
+use portcullis_ledger::Ledger;
 use tokio::sync::watch;
 use tokio::time::{Instant, MissedTickBehavior};
 

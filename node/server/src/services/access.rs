@@ -2,7 +2,7 @@
 
 use portcullis_domain::access::{Name, NameKind, Role};
 use portcullis_domain::command::ExternalBody;
-use portcullis_domain::ledger::{Ledger, Scope};
+use portcullis_ledger::{Ledger, Scope};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::access_service_server::AccessService;
 use portcullis_wire::access::{decode_grant_role, decode_name, decode_revoke_role, encode_grant_record, encode_role};
@@ -20,28 +20,9 @@ use crate::selector::prepare_draw_key_replacement;
 
 #[portcullis_macros::grpc_service]
 impl AccessService for GrpcServices {
-    async fn grant_role(
-        &self,
-        request: Request<pb::GrantRoleRequest>,
-    ) -> Result<Response<pb::GrantRoleResponse>, Status> {
-        let rpc = RpcContext::from_request(&self.core, &request);
-        let command = decode_grant_role(request.into_inner()).map_err(|invalid| status::invalid(&invalid))?;
-        let applied = self.core.write(command, &rpc).await?;
-        Ok(Response::new(pb::GrantRoleResponse {
-            applied: Some(encode_applied(&applied)),
-        }))
-    }
-
-    async fn revoke_role(
-        &self,
-        request: Request<pb::RevokeRoleRequest>,
-    ) -> Result<Response<pb::RevokeRoleResponse>, Status> {
-        let rpc = RpcContext::from_request(&self.core, &request);
-        let command = decode_revoke_role(request.into_inner()).map_err(|invalid| status::invalid(&invalid))?;
-        let applied = self.core.write(command, &rpc).await?;
-        Ok(Response::new(pb::RevokeRoleResponse {
-            applied: Some(encode_applied(&applied)),
-        }))
+    writes! {
+        GrantRole: decode_grant_role,
+        RevokeRole: decode_revoke_role,
     }
 
     async fn bind_account(

@@ -36,6 +36,10 @@ impl Core {
 
 #[portcullis_macros::grpc_service]
 impl AlarmService for GrpcServices {
+    writes! {
+        ShelveAlarm: decode_shelve_alarm,
+    }
+
     async fn list_alarms(
         &self,
         request: Request<pb::ListAlarmsRequest>,
@@ -96,19 +100,6 @@ impl AlarmService for GrpcServices {
         }
         let applied = self.core.write(command, &rpc).await?;
         Ok(Response::new(pb::AcknowledgeAlarmResponse {
-            applied: Some(encode_applied(&applied)),
-        }))
-    }
-
-    async fn shelve_alarm(
-        &self,
-        request: Request<pb::ShelveAlarmRequest>,
-    ) -> Result<Response<pb::ShelveAlarmResponse>, Status> {
-        let rpc = RpcContext::from_request(&self.core, &request);
-        let command =
-            decode_shelve_alarm(request.into_inner()).map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.core.write(command, &rpc).await?;
-        Ok(Response::new(pb::ShelveAlarmResponse {
             applied: Some(encode_applied(&applied)),
         }))
     }

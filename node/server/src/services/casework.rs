@@ -21,6 +21,13 @@ use crate::personal::Kind;
 
 #[portcullis_macros::grpc_service]
 impl CaseworkService for GrpcServices {
+    writes! {
+        RetractNote: decode_retract_note,
+        ReassignInspection: decode_reassign,
+        SetSafetyInstruction: decode_safety_instruction,
+        SetOfficeName: decode_office_name,
+    }
+
     async fn add_note(&self, request: Request<pb::AddNoteRequest>) -> Result<Response<pb::AddNoteResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
         let mut request = request.into_inner();
@@ -38,16 +45,6 @@ impl CaseworkService for GrpcServices {
         }));
         let applied = Some(encode_applied(&self.core.write(command, &rpc).await?));
         Ok(Response::new(pb::AddNoteResponse { applied }))
-    }
-
-    async fn retract_note(
-        &self,
-        request: Request<pb::RetractNoteRequest>,
-    ) -> Result<Response<pb::RetractNoteResponse>, Status> {
-        let rpc = RpcContext::from_request(&self.core, &request);
-        let command = decode_retract_note(request.into_inner()).map_err(|invalid| status::invalid(&invalid))?;
-        let applied = Some(encode_applied(&self.core.write(command, &rpc).await?));
-        Ok(Response::new(pb::RetractNoteResponse { applied }))
     }
 
     async fn get_casework(
@@ -75,16 +72,6 @@ impl CaseworkService for GrpcServices {
             safety_instruction: instruction.unwrap_or_default(),
             read_point: Some(read_point),
         }))
-    }
-
-    async fn reassign_inspection(
-        &self,
-        request: Request<pb::ReassignInspectionRequest>,
-    ) -> Result<Response<pb::ReassignInspectionResponse>, Status> {
-        let rpc = RpcContext::from_request(&self.core, &request);
-        let command = decode_reassign(request.into_inner()).map_err(|invalid| status::invalid(&invalid))?;
-        let applied = Some(encode_applied(&self.core.write(command, &rpc).await?));
-        Ok(Response::new(pb::ReassignInspectionResponse { applied }))
     }
 
     async fn list_officers(
@@ -118,26 +105,6 @@ impl CaseworkService for GrpcServices {
         }
         let names = names.into_iter().collect();
         Ok(Response::new(pb::ListOfficersResponse { names }))
-    }
-
-    async fn set_safety_instruction(
-        &self,
-        request: Request<pb::SetSafetyInstructionRequest>,
-    ) -> Result<Response<pb::SetSafetyInstructionResponse>, Status> {
-        let rpc = RpcContext::from_request(&self.core, &request);
-        let command = decode_safety_instruction(request.into_inner()).map_err(|invalid| status::invalid(&invalid))?;
-        let applied = Some(encode_applied(&self.core.write(command, &rpc).await?));
-        Ok(Response::new(pb::SetSafetyInstructionResponse { applied }))
-    }
-
-    async fn set_office_name(
-        &self,
-        request: Request<pb::SetOfficeNameRequest>,
-    ) -> Result<Response<pb::SetOfficeNameResponse>, Status> {
-        let rpc = RpcContext::from_request(&self.core, &request);
-        let command = decode_office_name(request.into_inner()).map_err(|invalid| status::invalid(&invalid))?;
-        let applied = Some(encode_applied(&self.core.write(command, &rpc).await?));
-        Ok(Response::new(pb::SetOfficeNameResponse { applied }))
     }
 
     async fn get_safety_instruction(

@@ -4,7 +4,7 @@ use portcullis_config::NodeConfig;
 use portcullis_detectors::LearnedModel;
 use portcullis_domain::detail;
 use portcullis_domain::detail::Detail;
-use portcullis_domain::ledger::Ledger;
+use portcullis_ledger::Ledger;
 use portcullis_reports::compliance::{Deployment, ModelCard};
 
 /// Describes the deployment. Parses every model, so call it on a blocking thread.

@@ -12,7 +12,7 @@ use portcullis_domain::detail::{Detail, Value};
 use portcullis_domain::id::{Digest, InspectionNo, NodeId};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::outcome::{Refusal, RefusalReason};
-use portcullis_domain::replica_placement::readings_of;
+use portcullis_ledger::replica_placement::readings_of;
 use portcullis_proto::internal::v1::PersonalPiece;
 use portcullis_proto::v1 as pb;
 use portcullis_wire::{InvalidField, status};

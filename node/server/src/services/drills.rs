@@ -4,13 +4,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use portcullis_config::{FaultTarget, drill_from_toml};
-use portcullis_domain::command::ExternalCommand;
 use portcullis_domain::detail;
 use portcullis_domain::drill::Drill;
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::{DeviceId, EntryNo, NodeId, Principal};
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::outcome::{Refusal, RefusalReason};
+use portcullis_ledger::Ledger;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::drill_service_server::DrillService;
 use portcullis_wire::InvalidField;
@@ -19,7 +18,6 @@ use portcullis_wire::drill::{
     encode_approval, encode_drill,
 };
 use portcullis_wire::status::{invalid, refused};
-use portcullis_wire::write::encode_applied;
 use tokio::time::Instant;
 use tonic::{Request, Response, Status};
 
@@ -60,28 +58,23 @@ impl Drills {
                 .and_then(|drill| drill_from_toml(&drill.plan).ok())
                 .is_some_and(|plan| plan.faults.iter().any(|fault| fault.on == FaultTarget::GatewayHost))
     }
-
-    /// Decodes a drill request and commits it to the log.
-    async fn commit_request<R>(
-        &self,
-        request: Request<R>,
-        decode: fn(R) -> Result<ExternalCommand, InvalidField>,
-    ) -> Result<Option<pb::Applied>, Status> {
-        let rpc = RpcContext::from_request(&self.core, &request);
-        let command = decode(request.into_inner()).map_err(|error| invalid(&error))?;
-        Ok(Some(encode_applied(&self.core.write(command, &rpc).await?)))
-    }
 }
 
 #[portcullis_macros::grpc_service]
 impl DrillService for GrpcServices {
+    writes! {
+        SetDrillRules: decode_set_drill_rules,
+        MarkDrill: decode_mark_drill,
+        EndDrill: decode_end_drill,
+    }
+
     async fn begin_drill(
         &self,
         request: Request<pb::BeginDrillRequest>,
     ) -> Result<Response<pb::BeginDrillResponse>, Status> {
         check_plan(&request.get_ref().name, &request.get_ref().plan).map_err(|error| invalid(&error))?;
-        let applied = self.drills.commit_request(request, decode_begin_drill).await?;
-        Ok(Response::new(pb::BeginDrillResponse { applied }))
+        let (_, applied) = self.core.write_request(request, decode_begin_drill).await?;
+        Ok(Response::new(pb::BeginDrillResponse { applied: Some(applied) }))
     }
 
     async fn approve_drill(
@@ -89,29 +82,8 @@ impl DrillService for GrpcServices {
         request: Request<pb::ApproveDrillRequest>,
     ) -> Result<Response<pb::ApproveDrillResponse>, Status> {
         check_plan(&request.get_ref().name, &request.get_ref().plan).map_err(|error| invalid(&error))?;
-        let applied = self.drills.commit_request(request, decode_approve_drill).await?;
-        Ok(Response::new(pb::ApproveDrillResponse { applied }))
-    }
-
-    async fn set_drill_rules(
-        &self,
-        request: Request<pb::SetDrillRulesRequest>,
-    ) -> Result<Response<pb::SetDrillRulesResponse>, Status> {
-        let applied = self.drills.commit_request(request, decode_set_drill_rules).await?;
-        Ok(Response::new(pb::SetDrillRulesResponse { applied }))
-    }
-
-    async fn mark_drill(
-        &self,
-        request: Request<pb::MarkDrillRequest>,
-    ) -> Result<Response<pb::MarkDrillResponse>, Status> {
-        let applied = self.drills.commit_request(request, decode_mark_drill).await?;
-        Ok(Response::new(pb::MarkDrillResponse { applied }))
-    }
-
-    async fn end_drill(&self, request: Request<pb::EndDrillRequest>) -> Result<Response<pb::EndDrillResponse>, Status> {
-        let applied = self.drills.commit_request(request, decode_end_drill).await?;
-        Ok(Response::new(pb::EndDrillResponse { applied }))
+        let (_, applied) = self.core.write_request(request, decode_approve_drill).await?;
+        Ok(Response::new(pb::ApproveDrillResponse { applied: Some(applied) }))
     }
 
     async fn get_drill(&self, request: Request<pb::GetDrillRequest>) -> Result<Response<pb::GetDrillResponse>, Status> {

@@ -13,10 +13,10 @@ use portcullis_domain::detail;
 use portcullis_domain::examination::Examination;
 use portcullis_domain::id::InspectionNo;
 use portcullis_domain::inspection::Inspection;
-use portcullis_domain::ledger::Scope;
 use portcullis_domain::manifest::TEXT_MAX;
 use portcullis_domain::outcome::{Answer, Applied, RefusalReason};
 use portcullis_domain::targeting::Action;
+use portcullis_ledger::Scope;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::examination_service_server::ExaminationService;
 use portcullis_wire::air::decode_record_air;
@@ -39,6 +39,13 @@ const OFFICERS: &[Role] = &[Role::Officer, Role::SeniorOfficer];
 
 #[portcullis_macros::grpc_service]
 impl ExaminationService for GrpcServices {
+    writes! {
+        // Orders a nuclear quadrupole resonance (NQR) check of unloaded goods, or reports its result.
+        ReportNqr: decode_report_nqr,
+        // Records a measurement of the air inside a container.
+        RecordAir: decode_record_air,
+    }
+
     async fn refer_inspection(
         &self,
         request: Request<pb::ReferInspectionRequest>,
@@ -56,26 +63,6 @@ impl ExaminationService for GrpcServices {
         };
         let applied = Some(change.commit_with_warning(command, warning).await?);
         Ok(Response::new(pb::ReferInspectionResponse { applied }))
-    }
-
-    /// Orders a nuclear quadrupole resonance (NQR) check of unloaded goods, or reports its result.
-    async fn report_nqr(
-        &self,
-        request: Request<pb::ReportNqrRequest>,
-    ) -> Result<Response<pb::ReportNqrResponse>, Status> {
-        let applied = self.core.write_request(request, decode_report_nqr).await?;
-        let applied = Some(encode_applied(&applied));
-        Ok(Response::new(pb::ReportNqrResponse { applied }))
-    }
-
-    /// Records a measurement of the air inside a container.
-    async fn record_air(
-        &self,
-        request: Request<pb::RecordAirRequest>,
-    ) -> Result<Response<pb::RecordAirResponse>, Status> {
-        let applied = self.core.write_request(request, decode_record_air).await?;
-        let applied = Some(encode_applied(&applied));
-        Ok(Response::new(pb::RecordAirResponse { applied }))
     }
 
     async fn record_examination(

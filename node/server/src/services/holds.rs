@@ -8,11 +8,11 @@ use portcullis_domain::detail;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::{Digest, InspectionNo};
 use portcullis_domain::inspection::Inspection;
-use portcullis_domain::ledger::{AgencyHoldRecord, Ledger};
 use portcullis_domain::outcome::{Answer, Refusal, RefusalReason};
 use portcullis_domain::selection::Hold;
 use portcullis_domain::targeting::Action;
 use portcullis_domain::visit::{Agency, StopKey, StopTarget};
+use portcullis_ledger::{AgencyHoldRecord, Ledger};
 use portcullis_proto::v1 as pb;
 use portcullis_wire::approval::decode_request_key;
 use portcullis_wire::context::{Context, decode_context};
@@ -27,7 +27,7 @@ use tonic::{Code, Status};
 use super::targeting::{PAGE_SIZE, invalid};
 use super::{Core, LedgerRead, RpcContext};
 use crate::access::Caller;
-use crate::access::methods::{CUSTOMS_ROLES, agency_roles};
+use crate::access::methods::CUSTOMS_ROLES;
 use crate::personal::InspectionRef;
 
 /// Customs' hold on a container orders an examination. Every other hold is a stop, which only prevents the release.
@@ -263,7 +263,7 @@ impl Core {
 
     /// Refuses a caller from another agency. Call this before storing the caller's note.
     fn check_agency(&self, caller: &Caller, agency: Agency) -> Result<(), Status> {
-        let roles = agency_roles(agency);
+        let roles = agency.roles();
         if self.access.has_role(caller, roles) {
             return Ok(());
         }
@@ -279,7 +279,7 @@ impl Core {
     /// caller's own.
     pub(super) fn readable_agencies(&self, caller: &Caller) -> Vec<Agency> {
         let reads_all = caller.authenticated_name().is_none() || self.access.has_role(caller, CUSTOMS_ROLES);
-        let readable = |agency: &Agency| reads_all || self.access.has_role(caller, agency_roles(*agency));
+        let readable = |agency: &Agency| reads_all || self.access.has_role(caller, agency.roles());
         Agency::ALL.into_iter().filter(readable).collect()
     }
 

@@ -27,6 +27,13 @@ const PAGE_BYTES: usize = 3 << 20;
 
 #[portcullis_macros::grpc_service]
 impl InspectionService for GrpcServices {
+    writes! {
+        ReserveInspection: portcullis_wire::write::decode_reserve_inspection,
+        AuthorizeRemoval: portcullis_wire::access::decode_authorize_removal,
+        WithdrawAnnouncement: portcullis_wire::write::decode_withdraw_announcement,
+        ReportDeparture: portcullis_wire::write::decode_report_departure,
+    }
+
     type WatchStream = Pin<Box<dyn Stream<Item = Result<pb::WatchResponse, Status>> + Send>>;
     type SubmitStream = super::submit::ResponseStream;
 
@@ -235,32 +242,6 @@ impl InspectionService for GrpcServices {
         }))
     }
 
-    async fn reserve_inspection(
-        &self,
-        request: Request<pb::ReserveInspectionRequest>,
-    ) -> Result<Response<pb::ReserveInspectionResponse>, Status> {
-        let rpc = RpcContext::from_request(&self.core, &request);
-        let command = portcullis_wire::write::decode_reserve_inspection(request.into_inner())
-            .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.core.write(command, &rpc).await?;
-        Ok(Response::new(pb::ReserveInspectionResponse {
-            applied: Some(portcullis_wire::write::encode_applied(&applied)),
-        }))
-    }
-
-    async fn authorize_removal(
-        &self,
-        request: Request<pb::AuthorizeRemovalRequest>,
-    ) -> Result<Response<pb::AuthorizeRemovalResponse>, Status> {
-        let rpc = RpcContext::from_request(&self.core, &request);
-        let command = portcullis_wire::access::decode_authorize_removal(request.into_inner())
-            .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.core.write(command, &rpc).await?;
-        Ok(Response::new(pb::AuthorizeRemovalResponse {
-            applied: Some(portcullis_wire::write::encode_applied(&applied)),
-        }))
-    }
-
     /// Returns statistics on the calling officer's recent rulings.
     async fn get_own_figures(
         &self,
@@ -318,19 +299,6 @@ impl InspectionService for GrpcServices {
         )))
     }
 
-    async fn withdraw_announcement(
-        &self,
-        request: Request<pb::WithdrawAnnouncementRequest>,
-    ) -> Result<Response<pb::WithdrawAnnouncementResponse>, Status> {
-        let rpc = RpcContext::from_request(&self.core, &request);
-        let command = portcullis_wire::write::decode_withdraw_announcement(request.into_inner())
-            .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.core.write(command, &rpc).await?;
-        Ok(Response::new(pb::WithdrawAnnouncementResponse {
-            applied: Some(portcullis_wire::write::encode_applied(&applied)),
-        }))
-    }
-
     async fn record_exit(
         &self,
         request: Request<pb::RecordExitRequest>,
@@ -340,19 +308,6 @@ impl InspectionService for GrpcServices {
             .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
         let applied = self.core.write(command, &rpc).await?;
         Ok(Response::new(portcullis_wire::write::encode_record_exit(&applied)))
-    }
-
-    async fn report_departure(
-        &self,
-        request: Request<pb::ReportDepartureRequest>,
-    ) -> Result<Response<pb::ReportDepartureResponse>, Status> {
-        let rpc = RpcContext::from_request(&self.core, &request);
-        let command = portcullis_wire::write::decode_report_departure(request.into_inner())
-            .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.core.write(command, &rpc).await?;
-        Ok(Response::new(pb::ReportDepartureResponse {
-            applied: Some(portcullis_wire::write::encode_applied(&applied)),
-        }))
     }
 }
 

@@ -3,8 +3,8 @@
 use portcullis_domain::access::Name;
 use portcullis_domain::command::{CommandBody, ExternalCommand};
 use portcullis_domain::id::{NodeId, Principal};
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::roster::{node_id_used_refusal, node_removed_refusal};
+use portcullis_ledger::Ledger;
 use portcullis_personal::Record;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::installation_service_server::InstallationService;

@@ -1,6 +1,5 @@
 //! The job service: backup and training requests, worker updates, training reports and leases.
 
-use portcullis_domain::command::ExternalCommand;
 use portcullis_domain::detail;
 use portcullis_domain::id::EntryNo;
 use portcullis_domain::outcome::RefusalReason;
@@ -8,7 +7,7 @@ use portcullis_personal::Record;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::job_service_server::JobService;
 use portcullis_wire::write::encode_applied;
-use portcullis_wire::{InvalidField, job, status, webhook};
+use portcullis_wire::{job, status, webhook};
 use tonic::{Request, Response, Status};
 
 use super::request::refusal_status;
@@ -16,53 +15,13 @@ use super::{GrpcServices, LedgerRead, READ_RETRY_DELAY, RpcContext};
 use crate::access::methods::CUSTOMS_ROLES;
 use crate::personal::{Kind, Lookup};
 
-impl GrpcServices {
-    async fn write_job(
-        &self,
-        rpc: &RpcContext,
-        command: Result<ExternalCommand, InvalidField>,
-    ) -> Result<Option<pb::Applied>, Status> {
-        let command = command.map_err(|invalid| status::invalid(&invalid))?;
-        Ok(Some(encode_applied(&Box::pin(self.core.write(command, rpc)).await?)))
-    }
-}
-
 #[portcullis_macros::grpc_service]
 impl JobService for GrpcServices {
-    async fn request_backup(
-        &self,
-        request: Request<pb::RequestBackupRequest>,
-    ) -> Result<Response<pb::RequestBackupResponse>, Status> {
-        let (rpc, request) = (RpcContext::from_request(&self.core, &request), request.into_inner());
-        let applied = self.write_job(&rpc, job::decode_request_backup(request)).await?;
-        Ok(Response::new(pb::RequestBackupResponse { applied }))
-    }
-
-    async fn request_training(
-        &self,
-        request: Request<pb::RequestTrainingRequest>,
-    ) -> Result<Response<pb::RequestTrainingResponse>, Status> {
-        let (rpc, request) = (RpcContext::from_request(&self.core, &request), request.into_inner());
-        let applied = self.write_job(&rpc, job::decode_request_training(request)).await?;
-        Ok(Response::new(pb::RequestTrainingResponse { applied }))
-    }
-
-    async fn cancel_job(
-        &self,
-        request: Request<pb::CancelJobRequest>,
-    ) -> Result<Response<pb::CancelJobResponse>, Status> {
-        let (rpc, request) = (RpcContext::from_request(&self.core, &request), request.into_inner());
-        let applied = self.write_job(&rpc, job::decode_cancel_job(request)).await?;
-        Ok(Response::new(pb::CancelJobResponse { applied }))
-    }
-
-    async fn set_backup_schedule(
-        &self,
-        request: Request<pb::SetBackupScheduleRequest>,
-    ) -> Result<Response<pb::SetBackupScheduleResponse>, Status> {
-        let (rpc, request) = (RpcContext::from_request(&self.core, &request), request.into_inner());
-        let applied = self.write_job(&rpc, job::decode_set_backup_schedule(request)).await?;
-        Ok(Response::new(pb::SetBackupScheduleResponse { applied }))
+    writes! {
+        RequestBackup: job::decode_request_backup,
+        RequestTraining: job::decode_request_training,
+        CancelJob: job::decode_cancel_job,
+        SetBackupSchedule: job::decode_set_backup_schedule,
     }
 
     async fn update_job(
@@ -78,7 +37,8 @@ impl JobService for GrpcServices {
         if let Some(report) = report.filter(|_| command.is_ok()) {
             Box::pin(self.core.personal.put_record(report)).await?;
         }
-        let applied = self.write_job(&rpc, command).await?;
+        let command = command.map_err(|invalid| status::invalid(&invalid))?;
+        let applied = Some(encode_applied(&Box::pin(self.core.write(command, &rpc)).await?));
         Ok(Response::new(pb::UpdateJobResponse { applied }))
     }
 

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 
 use portcullis_consensus::Consensus;
 use portcullis_domain::id::LaneId;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::placement::{ActorKey, Placement};
+use portcullis_ledger::Ledger;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 

@@ -7,8 +7,8 @@ use futures::Stream;
 use portcullis_actors::block_in_place;
 use portcullis_domain::event::{Actor, Event};
 use portcullis_domain::id::{InspectionNo, LaneId, TerminalId};
-use portcullis_domain::ledger::Workload;
 use portcullis_domain::placement::ActorKey;
+use portcullis_ledger::Workload;
 use portcullis_planning::outlook::waits_now;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::lane_service_server::LaneService;
@@ -23,6 +23,14 @@ use crate::planning::AbsentDevices;
 
 #[portcullis_macros::grpc_service]
 impl LaneService for GrpcServices {
+    writes! {
+        DefineLane: portcullis_wire::write::decode_define_lane,
+        RemoveLane: portcullis_wire::write::decode_remove_lane,
+        OpenLane: portcullis_wire::write::decode_open_lane,
+        CloseLane: portcullis_wire::write::decode_close_lane,
+        ChangeDeviceDuty: decode_change_device_duty,
+    }
+
     type AttachStream = Pin<Box<dyn Stream<Item = Result<pb::LaneMessage, Status>> + Send>>;
 
     async fn attach(
@@ -32,65 +40,6 @@ impl LaneService for GrpcServices {
         let caller = Caller::from_request(&request);
         let stream = self.devices.attach_device(&caller, request.into_inner()).await?;
         Ok(Response::new(Box::pin(stream)))
-    }
-
-    async fn define_lane(
-        &self,
-        request: Request<pb::DefineLaneRequest>,
-    ) -> Result<Response<pb::DefineLaneResponse>, Status> {
-        let rpc = RpcContext::from_request(&self.core, &request);
-        let command = portcullis_wire::write::decode_define_lane(request.into_inner())
-            .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.core.write(command, &rpc).await?;
-        Ok(Response::new(pb::DefineLaneResponse {
-            applied: Some(portcullis_wire::write::encode_applied(&applied)),
-        }))
-    }
-
-    async fn remove_lane(
-        &self,
-        request: Request<pb::RemoveLaneRequest>,
-    ) -> Result<Response<pb::RemoveLaneResponse>, Status> {
-        let rpc = RpcContext::from_request(&self.core, &request);
-        let command = portcullis_wire::write::decode_remove_lane(request.into_inner())
-            .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.core.write(command, &rpc).await?;
-        Ok(Response::new(pb::RemoveLaneResponse {
-            applied: Some(portcullis_wire::write::encode_applied(&applied)),
-        }))
-    }
-
-    async fn open_lane(&self, request: Request<pb::OpenLaneRequest>) -> Result<Response<pb::OpenLaneResponse>, Status> {
-        let rpc = RpcContext::from_request(&self.core, &request);
-        let command = portcullis_wire::write::decode_open_lane(request.into_inner())
-            .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.core.write(command, &rpc).await?;
-        Ok(Response::new(pb::OpenLaneResponse {
-            applied: Some(portcullis_wire::write::encode_applied(&applied)),
-        }))
-    }
-
-    async fn close_lane(
-        &self,
-        request: Request<pb::CloseLaneRequest>,
-    ) -> Result<Response<pb::CloseLaneResponse>, Status> {
-        let rpc = RpcContext::from_request(&self.core, &request);
-        let command = portcullis_wire::write::decode_close_lane(request.into_inner())
-            .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.core.write(command, &rpc).await?;
-        Ok(Response::new(pb::CloseLaneResponse {
-            applied: Some(portcullis_wire::write::encode_applied(&applied)),
-        }))
-    }
-
-    async fn change_device_duty(
-        &self,
-        request: Request<pb::ChangeDeviceDutyRequest>,
-    ) -> Result<Response<pb::ChangeDeviceDutyResponse>, Status> {
-        let applied = self.core.write_request(request, decode_change_device_duty).await?;
-        Ok(Response::new(pb::ChangeDeviceDutyResponse {
-            applied: Some(portcullis_wire::write::encode_applied(&applied)),
-        }))
     }
 
     async fn list_lanes(

@@ -9,12 +9,12 @@ use portcullis_domain::access::NameKind;
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::id::{InspectionNo, NodeId, Timestamp};
 use portcullis_domain::inspection::Stage;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::placement::ActorKey;
 use portcullis_domain::readiness::NotReady;
 use portcullis_domain::store_fault::StoreKind;
 use portcullis_identity::Identity;
 use portcullis_identity::Validity;
+use portcullis_ledger::Ledger;
 
 use super::Core;
 use crate::archive::Archive;

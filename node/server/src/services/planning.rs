@@ -6,7 +6,7 @@ use jiff::tz::TimeZone;
 use portcullis_actors::block_in_place;
 use portcullis_config::{SavedPort, utc_offsets};
 use portcullis_domain::id::Timestamp;
-use portcullis_domain::ledger::{Ledger, OUTLOOK_MS, Workload};
+use portcullis_ledger::{Ledger, OUTLOOK_MS, Workload};
 use portcullis_planning::outlook::{Baseline, Change, Depth, apply_changes};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::planning_service_server::PlanningService;
@@ -14,7 +14,6 @@ use portcullis_wire::calendar::{decode_change_lane_calendar, decode_set_service_
 use portcullis_wire::invalid::InvalidField;
 use portcullis_wire::outlook::encode_outlook;
 use portcullis_wire::what_if::{decode_changes, encode_figures};
-use portcullis_wire::write::encode_applied;
 use tonic::{Request, Response, Status};
 
 use super::{GrpcServices, LedgerRead, RpcContext};
@@ -105,6 +104,11 @@ fn is_concerned(workload: &Workload, changes: &[Change]) -> bool {
 
 #[portcullis_macros::grpc_service]
 impl PlanningService for GrpcServices {
+    writes! {
+        ChangeLaneCalendar: decode_change_lane_calendar,
+        SetServiceStandard: decode_set_service_standard,
+    }
+
     async fn get_outlook(
         &self,
         request: Request<pb::GetOutlookRequest>,
@@ -205,26 +209,6 @@ impl PlanningService for GrpcServices {
             port_toml: saved.toml,
             arrivals_csv: saved.csv,
             read_point: Some(read.read_point),
-        }))
-    }
-
-    async fn change_lane_calendar(
-        &self,
-        request: Request<pb::ChangeLaneCalendarRequest>,
-    ) -> Result<Response<pb::ChangeLaneCalendarResponse>, Status> {
-        let applied = self.core.write_request(request, decode_change_lane_calendar).await?;
-        Ok(Response::new(pb::ChangeLaneCalendarResponse {
-            applied: Some(encode_applied(&applied)),
-        }))
-    }
-
-    async fn set_service_standard(
-        &self,
-        request: Request<pb::SetServiceStandardRequest>,
-    ) -> Result<Response<pb::SetServiceStandardResponse>, Status> {
-        let applied = self.core.write_request(request, decode_set_service_standard).await?;
-        Ok(Response::new(pb::SetServiceStandardResponse {
-            applied: Some(encode_applied(&applied)),
         }))
     }
 }

@@ -29,6 +29,10 @@ fn model_name(model: &Model) -> String {
 
 #[portcullis_macros::grpc_service]
 impl PolicyService for GrpcServices {
+    writes! {
+        ResetChart: decode_reset_chart,
+    }
+
     async fn activate_policy(
         &self,
         request: Request<pb::ActivatePolicyRequest>,
@@ -172,19 +176,6 @@ impl PolicyService for GrpcServices {
             charts: encode_charts(ledger),
             limit_micro_nats: drift_baseline.map_or(0, |drift_baseline| drift_baseline.limit),
             read_point: Some(read_point),
-        }))
-    }
-
-    async fn reset_chart(
-        &self,
-        request: Request<pb::ResetChartRequest>,
-    ) -> Result<Response<pb::ResetChartResponse>, Status> {
-        let rpc = RpcContext::from_request(&self.core, &request);
-        let command =
-            decode_reset_chart(request.into_inner()).map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.core.write(command, &rpc).await?;
-        Ok(Response::new(pb::ResetChartResponse {
-            applied: Some(encode_applied(&applied)),
         }))
     }
 }

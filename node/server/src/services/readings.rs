@@ -78,6 +78,10 @@ impl Readings {
 
 #[portcullis_macros::grpc_service]
 impl ReadingService for GrpcServices {
+    writes! {
+        SetReadingCopies: portcullis_wire::retention::decode_set_reading_copies,
+    }
+
     type GetReadingStream = ReceiverStream<Result<pb::GetReadingResponse, Status>>;
 
     async fn get_reading(
@@ -184,19 +188,6 @@ impl ReadingService for GrpcServices {
             response.nodes.push(node_status);
         }
         Ok(Response::new(response))
-    }
-
-    async fn set_reading_copies(
-        &self,
-        request: Request<pb::SetReadingCopiesRequest>,
-    ) -> Result<Response<pb::SetReadingCopiesResponse>, Status> {
-        let rpc = RpcContext::from_request(&self.core, &request);
-        let command = portcullis_wire::retention::decode_set_reading_copies(request.into_inner())
-            .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.core.write(command, &rpc).await?;
-        Ok(Response::new(pb::SetReadingCopiesResponse {
-            applied: Some(portcullis_wire::write::encode_applied(&applied)),
-        }))
     }
 
     async fn list_lost_readings(

@@ -14,6 +14,12 @@ use super::{GrpcServices, LedgerRead, READ_RETRY_DELAY, RpcContext};
 
 #[portcullis_macros::grpc_service]
 impl RecoveryService for GrpcServices {
+    writes! {
+        // Records which containers the cluster had stopped before it was restored.
+        ReportStopped: decode_report_stopped,
+        PlaceRecoveryHolds: decode_place_holds,
+    }
+
     async fn get_recovery(
         &self,
         request: Request<pb::GetRecoveryRequest>,
@@ -33,31 +39,6 @@ impl RecoveryService for GrpcServices {
         Ok(Response::new(pb::GetRecoveryResponse {
             read_point: Some(read_point),
             ..encode_recovery(cluster, &view.ledger, audience, request.with_entries)
-        }))
-    }
-
-    /// Records which containers the cluster had stopped before it was restored.
-    async fn report_stopped(
-        &self,
-        request: Request<pb::ReportStoppedRequest>,
-    ) -> Result<Response<pb::ReportStoppedResponse>, Status> {
-        let rpc = RpcContext::from_request(&self.core, &request);
-        let command = decode_report_stopped(request.into_inner()).map_err(invalid)?;
-        let applied = self.core.write(command, &rpc).await?;
-        Ok(Response::new(pb::ReportStoppedResponse {
-            applied: Some(encode_applied(&applied)),
-        }))
-    }
-
-    async fn place_recovery_holds(
-        &self,
-        request: Request<pb::PlaceRecoveryHoldsRequest>,
-    ) -> Result<Response<pb::PlaceRecoveryHoldsResponse>, Status> {
-        let rpc = RpcContext::from_request(&self.core, &request);
-        let command = decode_place_holds(request.into_inner()).map_err(invalid)?;
-        let applied = self.core.write(command, &rpc).await?;
-        Ok(Response::new(pb::PlaceRecoveryHoldsResponse {
-            applied: Some(encode_applied(&applied)),
         }))
     }
 

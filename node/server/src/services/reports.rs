@@ -6,7 +6,7 @@ use jiff::tz::TimeZone;
 use portcullis_config::{CostsSection, NodeConfig};
 use portcullis_domain::access::Role::{self, Analyst, Auditor, Officer, Operator, SeniorOfficer};
 use portcullis_domain::id::{Digest, Timestamp};
-use portcullis_domain::ledger::Ledger;
+use portcullis_ledger::Ledger;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::report_service_server::ReportService;
 use portcullis_reports::document::Document;

@@ -14,7 +14,9 @@ use portcullis_domain::id::{ClusterId, EntryNo};
 use portcullis_domain::outcome::{Answer, Applied, Outcome, Refusal, RefusalReason};
 use portcullis_proto::v1 as pb;
 use portcullis_wire::context::{Context, decode_context, encode_context};
+use portcullis_wire::invalid::InvalidField;
 use portcullis_wire::reader::Custody;
+use portcullis_wire::write::encode_applied_with_warning;
 use tokio_util::sync::CancellationToken;
 use tonic::metadata::MetadataMap;
 use tonic::{Request, Status};
@@ -63,6 +65,19 @@ impl Core {
         rpc: &RpcContext,
     ) -> impl Future<Output = Result<Applied, Status>> {
         self.write_with_warning(command, rpc).map_ok(|(applied, _)| applied)
+    }
+
+    /// Decodes a request into its command and writes it. Returns the outcome, and its encoding with any warning.
+    pub(super) async fn write_request<T>(
+        &self,
+        request: Request<T>,
+        decode: impl FnOnce(T) -> Result<ExternalCommand, InvalidField>,
+    ) -> Result<(Applied, pb::Applied), Status> {
+        let rpc = RpcContext::from_request(self, &request);
+        let command = decode(request.into_inner()).map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
+        let (applied, warning) = self.write_with_warning(command, &rpc).await?;
+        let encoded = encode_applied_with_warning(&applied, warning);
+        Ok((applied, encoded))
     }
 
     /// Like `write`, but also returns a warning if text was withheld from the log. That happens when a command stops a

@@ -19,14 +19,13 @@ use std::sync::{Arc, Mutex};
 use portcullis_actors::ModelCache;
 use portcullis_domain::access::Role;
 use portcullis_domain::id::{Digest, TerminalId};
-use portcullis_domain::ledger::{Ledger, Scope};
+use portcullis_ledger::{Ledger, Scope};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::scan_service_server::ScanService;
 use portcullis_scans::originals::Originals;
 use portcullis_wire::device_duty::encode_duty;
 use portcullis_wire::scan::{decode_define_scanner, decode_remove_scanner, encode_scanner, encode_scanner_health};
 use portcullis_wire::status;
-use portcullis_wire::write::encode_applied;
 use tokio::sync::Semaphore;
 use tonic::{Code, Request, Response, Status};
 
@@ -88,6 +87,11 @@ fn check_terminal(ledger: &Ledger, rpc: &RpcContext, roles: &[Role], terminal: &
 
 #[portcullis_macros::grpc_service]
 impl ScanService for GrpcServices {
+    writes! {
+        DefineScanner: decode_define_scanner,
+        RemoveScanner: decode_remove_scanner,
+    }
+
     async fn submit_scan(
         &self,
         request: Request<pb::SubmitScanRequest>,
@@ -143,26 +147,6 @@ impl ScanService for GrpcServices {
         Ok(Response::new(response))
     }
 
-    async fn define_scanner(
-        &self,
-        request: Request<pb::DefineScannerRequest>,
-    ) -> Result<Response<pb::DefineScannerResponse>, Status> {
-        let applied = Some(encode_applied(
-            &self.core.write_request(request, decode_define_scanner).await?,
-        ));
-        Ok(Response::new(pb::DefineScannerResponse { applied }))
-    }
-
-    async fn remove_scanner(
-        &self,
-        request: Request<pb::RemoveScannerRequest>,
-    ) -> Result<Response<pb::RemoveScannerResponse>, Status> {
-        let applied = Some(encode_applied(
-            &self.core.write_request(request, decode_remove_scanner).await?,
-        ));
-        Ok(Response::new(pb::RemoveScannerResponse { applied }))
-    }
-
     async fn list_scanners(
         &self,
         request: Request<pb::ListScannersRequest>,
@@ -177,7 +161,7 @@ impl ScanService for GrpcServices {
         };
         let visible = ledger.scanners().filter(|scanner| is_visible(&scanner.spec.terminal));
         let now = self.core.now(ledger);
-        let encode = |scanner: &portcullis_domain::ledger::Scanner| pb::list_scanners_response::Scanner {
+        let encode = |scanner: &portcullis_ledger::Scanner| pb::list_scanners_response::Scanner {
             state: encode_scanner_health(ledger, scanner, now).into(),
             duty: encode_duty(ledger, &scanner.spec.id, &scanner.sensors(), now, reader.audience()),
             ..encode_scanner(scanner, now)

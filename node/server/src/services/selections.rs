@@ -7,12 +7,12 @@ use portcullis_domain::command::{ExternalBody, TargetingCommand};
 use portcullis_domain::detail;
 use portcullis_domain::id::InspectionNo;
 use portcullis_domain::inspection::{Inspection, Ruling, Stage};
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::outcome::{Answer, RefusalReason};
 use portcullis_domain::scan_waiver::WaiverChange;
 use portcullis_domain::selection::{Ground, Selection};
 use portcullis_domain::targeting::Action;
 use portcullis_domain::visit::{Agency, Cause};
+use portcullis_ledger::Ledger;
 use portcullis_proto::v1 as pb;
 use portcullis_wire::context::decode_context;
 use portcullis_wire::reconciliation::{

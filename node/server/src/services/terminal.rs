@@ -9,7 +9,7 @@ use portcullis_domain::access::Role;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::{EntryNo, TerminalId};
 use portcullis_domain::inspection::Inspection;
-use portcullis_domain::ledger::Ledger;
+use portcullis_ledger::Ledger;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::container_instruction::{Action, WayOut};
 use portcullis_proto::v1::document_service_server::DocumentService;
@@ -62,7 +62,8 @@ impl TerminalService for GrpcServices {
             return Err(status::invalid(&InvalidField::new("goods", reason)));
         }
         let decode = |request| terminal::decode_announce_container(request, &rand::random());
-        let announced = portcullis_wire::write::encode_announce(&self.core.write_request(request, decode).await?);
+        let (applied, _) = self.core.write_request(request, decode).await?;
+        let announced = portcullis_wire::write::encode_announce(&applied);
         Ok(Response::new(pb::AnnounceContainerResponse {
             inspection: announced.inspection,
             known: announced.known,

@@ -2,14 +2,14 @@
 //! visit, vessel calls, bills of lading, and confirmations that status messages were sent to a terminal.
 
 use portcullis_actors::block_in_place;
-use portcullis_domain::calls::{Call, vessel_calls};
-use portcullis_domain::command::{ExternalBody, ExternalCommand, VisitCommand};
+use portcullis_domain::command::{ExternalBody, VisitCommand};
 use portcullis_domain::detail;
 use portcullis_domain::id::InspectionNo;
 use portcullis_domain::inspection::Inspection;
-use portcullis_domain::ledger::Ledger;
-use portcullis_domain::outcome::{Applied, RefusalReason};
+use portcullis_domain::outcome::RefusalReason;
 use portcullis_domain::visit::StopTarget;
+use portcullis_ledger::Ledger;
+use portcullis_ledger::calls::{Call, vessel_calls};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::visit_service_server::VisitService;
 use portcullis_wire::calls::{CallFilter, decode_call_page, encode_row, encode_summary};
@@ -20,13 +20,13 @@ use portcullis_wire::token::encode_page_token;
 use portcullis_wire::visit::{
     decode_cancel_permit, decode_close_visit, decode_permit_move, decode_record_arrival, decode_retract_exit,
 };
-use portcullis_wire::write::{encode_applied, encode_applied_with_warning};
+use portcullis_wire::write::encode_applied;
 use portcullis_wire::{InvalidField, reconciliation, status};
 use tonic::{Request, Response, Status};
 
 use super::inspections::count_within_response_limit;
 use super::targeting::invalid;
-use super::{Core, GrpcServices, LedgerRead, RpcContext, refusal_status};
+use super::{GrpcServices, LedgerRead, RpcContext, refusal_status};
 use crate::access::methods::CUSTOMS_ROLES;
 
 /// Maximum number of vessel calls per response.
@@ -35,53 +35,33 @@ const MAX_CALLS_IN_ERROR: usize = 5;
 
 #[portcullis_macros::grpc_service]
 impl VisitService for GrpcServices {
+    writes! {
+        PermitMove: decode_permit_move,
+        CancelPermit: decode_cancel_permit,
+        CloseVisit: decode_close_visit,
+        AddStandingPermit: reconciliation::decode_add_standing_permit,
+        CancelStandingPermit: reconciliation::decode_cancel_standing_permit,
+        RetireGateway: reconciliation::decode_retire_gateway,
+    }
+
     async fn record_arrival(
         &self,
         request: Request<pb::RecordArrivalRequest>,
     ) -> Result<Response<pb::RecordArrivalResponse>, Status> {
-        let applied = self.core.write_request(request, decode_record_arrival).await?;
+        let (applied, encoded) = self.core.write_request(request, decode_record_arrival).await?;
         Ok(Response::new(pb::RecordArrivalResponse {
-            applied: Some(encode_applied(&applied)),
+            applied: Some(encoded),
             inspection: applied.answer.announced().map_or(0, |(no, _)| no.0),
         }))
-    }
-
-    async fn permit_move(
-        &self,
-        request: Request<pb::PermitMoveRequest>,
-    ) -> Result<Response<pb::PermitMoveResponse>, Status> {
-        let applied = self.core.write_request(request, decode_permit_move).await?;
-        let applied = Some(encode_applied(&applied));
-        Ok(Response::new(pb::PermitMoveResponse { applied }))
-    }
-
-    async fn cancel_permit(
-        &self,
-        request: Request<pb::CancelPermitRequest>,
-    ) -> Result<Response<pb::CancelPermitResponse>, Status> {
-        let rpc = RpcContext::from_request(&self.core, &request);
-        let command = decode_cancel_permit(request.into_inner()).map_err(invalid)?;
-        let (applied, warning) = self.core.write_with_warning(command, &rpc).await?;
-        let applied = Some(encode_applied_with_warning(&applied, warning));
-        Ok(Response::new(pb::CancelPermitResponse { applied }))
-    }
-
-    async fn close_visit(
-        &self,
-        request: Request<pb::CloseVisitRequest>,
-    ) -> Result<Response<pb::CloseVisitResponse>, Status> {
-        let applied = self.core.write_request(request, decode_close_visit).await?;
-        let applied = Some(encode_applied(&applied));
-        Ok(Response::new(pb::CloseVisitResponse { applied }))
     }
 
     async fn retract_exit(
         &self,
         request: Request<pb::RetractExitRequest>,
     ) -> Result<Response<pb::RetractExitResponse>, Status> {
-        let applied = self.core.write_request(request, decode_retract_exit).await?;
+        let (applied, encoded) = self.core.write_request(request, decode_retract_exit).await?;
         let inspection = applied.answer.announced().map_or(0, |(no, _)| no.0);
-        let applied = Some(encode_applied(&applied));
+        let applied = Some(encoded);
         Ok(Response::new(pb::RetractExitResponse { applied, inspection }))
     }
 
@@ -89,12 +69,12 @@ impl VisitService for GrpcServices {
         &self,
         request: Request<pb::MoveVesselCallRequest>,
     ) -> Result<Response<pb::MoveVesselCallResponse>, Status> {
-        let applied = self
+        let (applied, encoded) = self
             .core
             .write_request(request, reconciliation::decode_move_vessel_call)
             .await?;
         let [changed, unchanged] = reconciliation::encode_counts(&applied.answer);
-        let applied = Some(encode_applied(&applied));
+        let applied = Some(encoded);
         Ok(Response::new(pb::MoveVesselCallResponse {
             applied,
             changed,
@@ -106,41 +86,17 @@ impl VisitService for GrpcServices {
         &self,
         request: Request<pb::CancelVesselCallRequest>,
     ) -> Result<Response<pb::CancelVesselCallResponse>, Status> {
-        let applied = self
+        let (applied, encoded) = self
             .core
             .write_request(request, reconciliation::decode_cancel_vessel_call)
             .await?;
         let [changed, unchanged] = reconciliation::encode_counts(&applied.answer);
-        let applied = Some(encode_applied(&applied));
+        let applied = Some(encoded);
         Ok(Response::new(pb::CancelVesselCallResponse {
             applied,
             changed,
             unchanged,
         }))
-    }
-
-    async fn add_standing_permit(
-        &self,
-        request: Request<pb::AddStandingPermitRequest>,
-    ) -> Result<Response<pb::AddStandingPermitResponse>, Status> {
-        let applied = self
-            .core
-            .write_request(request, reconciliation::decode_add_standing_permit)
-            .await?;
-        let applied = Some(encode_applied(&applied));
-        Ok(Response::new(pb::AddStandingPermitResponse { applied }))
-    }
-
-    async fn cancel_standing_permit(
-        &self,
-        request: Request<pb::CancelStandingPermitRequest>,
-    ) -> Result<Response<pb::CancelStandingPermitResponse>, Status> {
-        let applied = self
-            .core
-            .write_request(request, reconciliation::decode_cancel_standing_permit)
-            .await?;
-        let applied = Some(encode_applied(&applied));
-        Ok(Response::new(pb::CancelStandingPermitResponse { applied }))
     }
 
     async fn list_standing_permits(
@@ -179,18 +135,6 @@ impl VisitService for GrpcServices {
             _ => Some(encode_applied(&core.write(command, &rpc).await?)),
         };
         Ok(Response::new(pb::ConfirmDeliveryResponse { applied }))
-    }
-
-    async fn retire_gateway(
-        &self,
-        request: Request<pb::RetireGatewayRequest>,
-    ) -> Result<Response<pb::RetireGatewayResponse>, Status> {
-        let applied = self
-            .core
-            .write_request(request, reconciliation::decode_retire_gateway)
-            .await?;
-        let applied = Some(encode_applied(&applied));
-        Ok(Response::new(pb::RetireGatewayResponse { applied }))
     }
 
     async fn list_vessel_calls(
@@ -281,17 +225,6 @@ impl VisitService for GrpcServices {
             .record_access(&rpc.caller, "list", 0, format!("bill {}", response.bill))
             .await?;
         Ok(Response::new(response))
-    }
-}
-
-impl Core {
-    pub(super) async fn write_request<T>(
-        &self,
-        request: Request<T>,
-        decode: fn(T) -> Result<ExternalCommand, InvalidField>,
-    ) -> Result<Applied, Status> {
-        let rpc = RpcContext::from_request(self, &request);
-        self.write(decode(request.into_inner()).map_err(invalid)?, &rpc).await
     }
 }
 

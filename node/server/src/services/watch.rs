@@ -11,7 +11,7 @@ use portcullis_consensus::View;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::id::{EntryNo, InspectionNo};
-use portcullis_domain::ledger::Ledger;
+use portcullis_ledger::Ledger;
 use portcullis_proto::v1 as pb;
 use portcullis_wire::recovery::mask_frozen_event;
 use portcullis_wire::token::{FilterHash, encode_resume_token};

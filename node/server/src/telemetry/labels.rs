@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::id::{DeviceId, InspectionNo, LaneId, TerminalId};
-use portcullis_domain::ledger::Ledger;
+use portcullis_ledger::Ledger;
 
 const TERMINALS_MAX: usize = 50;
 const LANES_MAX: usize = 200;

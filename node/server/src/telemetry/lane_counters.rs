@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use portcullis_domain::id::{LaneId, Timestamp};
-use portcullis_domain::ledger::Ledger;
+use portcullis_ledger::Ledger;
 
 use super::labels::{Labels, SiteLabels, summed};
 use super::metric::{HistogramData, MetricFamily, MetricKind};

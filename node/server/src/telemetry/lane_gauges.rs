@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::id::{InspectionNo, LaneId, TerminalId, Timestamp};
 use portcullis_domain::inspection::Stage;
-use portcullis_domain::ledger::{IsAbsent, Ledger, ScannerState, Workload};
 use portcullis_domain::placement::ActorKey;
+use portcullis_ledger::{IsAbsent, Ledger, ScannerState, Workload};
 use portcullis_planning::outlook::{QueuePoint, waits_now};
 
 use super::labels::{Labels, SiteLabels, summed};

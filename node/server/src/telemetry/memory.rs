@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use portcullis_actors::block_in_place;
 use portcullis_consensus::Consensus;
-use portcullis_domain::ledger::Ledger;
+use portcullis_ledger::Ledger;
 use tokio::time::Instant;
 
 use super::metric::MetricFamily;

@@ -9,9 +9,9 @@ use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::finding::is_exercise;
 use portcullis_domain::id::{EntryNo, InspectionNo, LaneId, Timestamp};
 use portcullis_domain::inspection::{Inspection, Ruling, Stage};
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::policy::Tier;
 use portcullis_domain::selection::Channel;
+use portcullis_ledger::Ledger;
 use portcullis_reports::facts::MissedCheck;
 use tokio_util::sync::CancellationToken;
 

@@ -6,9 +6,9 @@ use portcullis_config::PortClock;
 use portcullis_domain::evidence::{Modality, Weights};
 use portcullis_domain::id::{DeviceId, EntryNo, InspectionNo, LaneId};
 use portcullis_domain::lane::DeviceKind;
-use portcullis_domain::ledger::IsAbsent;
 use portcullis_domain::policy::Policy;
 use portcullis_driver::{LedgerDriver, Version, build};
+use portcullis_ledger::IsAbsent;
 
 use super::labels::SiteLabels;
 use super::lane_gauges::LaneGauges;

@@ -8,8 +8,8 @@ use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::command::{ClusterCommand, CommandBody};
 use portcullis_domain::detail;
 use portcullis_domain::id::{EntryNo, WebhookName};
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::webhook::{Progress, Webhook};
+use portcullis_ledger::Ledger;
 use tokio::time::{Instant, sleep};
 use tokio_util::task::AbortOnDropHandle;
 

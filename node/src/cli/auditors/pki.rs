@@ -9,7 +9,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use clap::{Subcommand, ValueEnum};
 use portcullis_domain::access::{Name, NameKind, Role};
-use portcullis_domain::replica_placement::check_zone;
+use portcullis_domain::replicas::check_zone;
 use portcullis_identity::authority::{Authority, CRL_FILE, replace_secret, write_secret};
 use portcullis_identity::read_name_and_expiry;
 use serde_json::json;

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use portcullis_domain::health_alarms::{MAX_CLOCK_SKEW_MS, is_disk_nearly_full};
 use portcullis_domain::version::Version;
+use portcullis_ledger::health_alarms::{MAX_CLOCK_SKEW_MS, is_disk_nearly_full};
 use portcullis_proto::v1;
 use portcullis_wire::cluster::no_quorum_message;
 use serde_json::json;

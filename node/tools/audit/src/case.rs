@@ -3,14 +3,14 @@
 
 use std::sync::Arc;
 
-use portcullis_domain::audit::Audit;
 use portcullis_domain::event::{Event, LEAF_MAX, Leaf};
 use portcullis_domain::id::{EntryNo, InspectionNo};
 use portcullis_domain::inspection::Inspection;
-use portcullis_domain::ledger::CaseReplay;
 use portcullis_domain::merkle::leaf_hash;
 use portcullis_domain::policy::Policy;
 use portcullis_domain::rebuilding::rebuild;
+use portcullis_ledger::CaseReplay;
+use portcullis_ledger::audit::Audit;
 use portcullis_tlog::proof::verify_inclusion;
 use portcullis_tlog::{Checkpoint, Receipt};
 

@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use portcullis_domain::audit::Audit;
 use portcullis_domain::codec::from_bytes;
 use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::id::Timestamp;
-use portcullis_domain::ledger::{DrawVerifiedLeaf, Ledger};
 use portcullis_domain::scans::FIRST_SCAN_PASS;
 use portcullis_domain::visit::Closure;
+use portcullis_ledger::audit::Audit;
+use portcullis_ledger::{DrawVerifiedLeaf, Ledger};
 
 use crate::attachment::{Attachment, AttachmentKind, OmissionReason, digest_of_file};
 use crate::gateways::GatewaySignatures;

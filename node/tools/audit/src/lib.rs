@@ -4,7 +4,7 @@
 //!
 //! Start with [`Writer`], which builds a pack, and [`verify`], which checks it: signatures and proofs with
 //! `portcullis-tlog`, decisions by replaying them through the ledger, and invariants with the independent checks of
-//! `portcullis_domain::audit`.
+//! `portcullis_ledger::audit`.
 
 mod attachment;
 mod case;

@@ -6,10 +6,10 @@ use std::io::{BufRead as _, BufReader, Read as _};
 use std::sync::mpsc::{SyncSender, sync_channel};
 use std::thread;
 
-use portcullis_domain::audit::Audit;
 use portcullis_domain::id::Digest;
-use portcullis_domain::ledger::{DrawVerifiedLeaf, Replay};
 use portcullis_domain::merkle::{Frontier, leaf_hashes};
+use portcullis_ledger::audit::Audit;
+use portcullis_ledger::{DrawVerifiedLeaf, Replay};
 
 use crate::checker::{EntryChecker, decode_and_verify_leaf, event_label};
 use crate::layout::{ENTRIES_FILE, HASHES_FILE};

@@ -10,11 +10,11 @@ use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::{Evidence, Modality, ReadingRange, Weights};
 use portcullis_domain::id::{Digest, Epoch, LaneId, Principal, RequestId, Sequence, SourceId, TerminalId, Timestamp};
 use portcullis_domain::inspection::{Inspection, Ruling, Stage};
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::manifest::{GoodsItem, Manifest};
 use portcullis_domain::outcome::Refusal;
 use portcullis_domain::placement::{ActorKey, shard_of};
 use portcullis_driver::{LedgerDriver, build};
+use portcullis_ledger::Ledger;
 
 use super::body::IdNamespace;
 

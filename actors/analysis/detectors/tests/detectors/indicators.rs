@@ -9,13 +9,13 @@ use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::goods_text;
 use portcullis_domain::id::{Digest, InspectionNo, LaneId};
 use portcullis_domain::inspection::Inspection;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::manifest::{GoodsItem, Manifest, Party, PartyDetails, PartyRole, Personal};
 use portcullis_domain::policy::Policy;
 use portcullis_domain::selection::draw::SecretKey;
 use portcullis_domain::selection::{CERTAIN_PPM, Channel, Ground, Indicator, Selection, SelectionInputs};
 use portcullis_domain::version::Version;
 use portcullis_driver::{LedgerDriver, build};
+use portcullis_ledger::Ledger;
 
 use crate::test_data;
 

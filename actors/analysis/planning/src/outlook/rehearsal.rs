@@ -1,7 +1,7 @@
 //! Plays a terminal's days several times, with random traffic and cycles, and summarises the runs.
 
 use portcullis_domain::id::{LaneId, Timestamp};
-use portcullis_domain::ledger::{OUTLOOK_MS, Workload, WorkloadLane};
+use portcullis_ledger::{OUTLOOK_MS, Workload, WorkloadLane};
 use portcullis_scans::noise::SeededRng;
 
 use super::Estimate;

@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use portcullis_domain::calendar::LanePeriod;
 use portcullis_domain::id::{LaneId, Timestamp};
-use portcullis_domain::ledger::{Workload, WorkloadLane};
+use portcullis_ledger::{Workload, WorkloadLane};
 
 use super::run::{Pace, Run};
 use super::{Estimate, STEP_MS};

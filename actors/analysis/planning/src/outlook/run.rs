@@ -3,8 +3,8 @@
 use std::ops::Range;
 
 use portcullis_domain::id::Timestamp;
-use portcullis_domain::ledger::{CycleBasis, OUTLOOK_MS, Workload, WorkloadLane};
 use portcullis_domain::schedule::PlannerConfig;
+use portcullis_ledger::{CycleBasis, OUTLOOK_MS, Workload, WorkloadLane};
 use portcullis_scans::noise::SeededRng;
 
 use super::{Prospect, has_scheduled_lane};

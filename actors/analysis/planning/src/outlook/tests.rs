@@ -5,8 +5,8 @@ use portcullis_domain::calendar::{LaneCalendar, LanePeriod};
 use portcullis_domain::detail;
 use portcullis_domain::evidence::Modality::{Nqr, Radiation, Radiography};
 use portcullis_domain::id::CommandNo;
-use portcullis_domain::ledger::{CycleBasis, LaneIntake};
 use portcullis_domain::schedule::{CallUpWindow, WaitingContainer};
+use portcullis_ledger::{CycleBasis, LaneIntake};
 use portcullis_scans::noise::SeededRng;
 use proptest::prelude::*;
 

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use portcullis_domain::calendar::{CalendarChange, LaneCalendar, LanePeriod, UtcOffsets, WeeklyHours};
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::{InspectionNo, LaneId, Timestamp};
-use portcullis_domain::ledger::{Ledger, OUTLOOK_MS, Workload, WorkloadContainer, WorkloadLane};
 use portcullis_domain::schedule::WaitingContainer;
+use portcullis_ledger::{Ledger, OUTLOOK_MS, Workload, WorkloadContainer, WorkloadLane};
 use thiserror::Error;
 
 use super::waits_now;

@@ -2,8 +2,8 @@
 
 use portcullis_domain::detail;
 use portcullis_domain::detail::{Detail, Value};
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::policy::Policy;
+use portcullis_ledger::Ledger;
 
 use super::history::{EventList, History, LISTED_MAX};
 use super::table::{

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use portcullis_domain::access::Role;
 use portcullis_domain::detail;
 use portcullis_domain::detail::Detail;
-use portcullis_domain::ledger::Ledger;
+use portcullis_ledger::Ledger;
 
 use super::Deployment;
 use super::history::History;

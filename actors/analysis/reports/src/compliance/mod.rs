@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 use portcullis_domain::detail;
 use portcullis_domain::detail::Detail;
 use portcullis_domain::id::Digest;
-use portcullis_domain::ledger::Ledger;
+use portcullis_ledger::Ledger;
 
 use self::history::History;
 use self::table::not_recorded;

@@ -2,7 +2,7 @@
 
 use portcullis_domain::detail;
 use portcullis_domain::id::Timestamp;
-use portcullis_domain::ledger::{Ledger, Scanner};
+use portcullis_ledger::{Ledger, Scanner};
 
 use crate::document::{Cell, Column, Measure, Row, Section, Unit};
 use crate::period::Period;

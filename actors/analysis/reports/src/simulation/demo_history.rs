@@ -3,12 +3,12 @@
 use portcullis_domain::command::{ClusterCommand, ExternalBody};
 use portcullis_domain::id::{ClusterId, Digest, EntryNo, LaneId, Timestamp};
 use portcullis_domain::image_review::ImageReviewPolicy;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::policy::Policy;
 use portcullis_domain::retention::{DELETION_BATCH_MAX, DeletionRule, Fate, Retention};
 use portcullis_domain::selection::CERTAIN_PPM;
 use portcullis_domain::selection::draw::SecretKey;
 use portcullis_domain::version::Version;
+use portcullis_ledger::Ledger;
 
 use super::port::{LeafSink, SimulatedPort, SimulationError, selective_policy};
 use super::traffic::{self, Container, HISTORY_LANE_OFFSET, LANE_COUNT};
@@ -180,7 +180,7 @@ mod tests {
     use portcullis_domain::id::InspectionNo;
     use portcullis_domain::inspection::Inspection;
     use portcullis_domain::manifest::{GoodsItem, Manifest};
-    use portcullis_domain::replica_placement::{ReadingEvent, decode_reading_event};
+    use portcullis_ledger::replica_placement::{ReadingEvent, decode_reading_event};
 
     use super::*;
 

@@ -10,7 +10,6 @@ use portcullis_domain::evidence::{Evidence, Modality, ReadingRange, ThreatFamily
 use portcullis_domain::examination::{Examination, Find, Method};
 use portcullis_domain::id::{ClusterId, Digest, InspectionNo, InvalidId, LaneId, Timestamp};
 use portcullis_domain::inspection::{Inspection, Ruling, Stage};
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::manifest::{GoodsItem, Manifest};
 use portcullis_domain::outcome::Refusal;
 use portcullis_domain::policy::{self, Policy, Requirement, Scope, Tier};
@@ -19,6 +18,7 @@ use portcullis_domain::selection::draw::SecretKey;
 use portcullis_domain::selection::{Channel, SelectionInputs, SelectionPolicy};
 use portcullis_domain::version::Version;
 use portcullis_driver::{LedgerDriver, build};
+use portcullis_ledger::Ledger;
 
 use super::traffic::{
     self, Container, EXAMINATION_MINUTES, GroundTruth, LANE_COUNT, RANDOM_EXAMINATION_PPM, RANDOM_SCAN_PPM, RISK_LIMIT,

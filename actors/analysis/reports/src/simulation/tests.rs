@@ -2,7 +2,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
-use portcullis_domain::audit::Audit;
 use portcullis_domain::codec;
 use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::evidence::ThreatFamily;
@@ -10,6 +9,7 @@ use portcullis_domain::id::{ClusterId, InspectionNo};
 use portcullis_domain::inspection::Stage;
 use portcullis_domain::policy::Tier;
 use portcullis_domain::selection::{CERTAIN_PPM, Channel};
+use portcullis_ledger::audit::Audit;
 use portcullis_test_support::Missing;
 
 use super::*;

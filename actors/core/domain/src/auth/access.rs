@@ -79,7 +79,7 @@ impl Name {
     }
 
     /// Whether the ids are equal apart from case and accents.
-    pub(crate) fn looks_like(&self, other: &Self) -> bool {
+    pub fn looks_like(&self, other: &Self) -> bool {
         match self.has_accents() || other.has_accents() {
             true => self.folded_id() == other.folded_id(),
             false => self.id.as_str().eq_ignore_ascii_case(other.id.as_str()),
@@ -215,7 +215,7 @@ canonical!(struct Grant { name, role, terminal });
 
 impl Grant {
     /// Returns whether this is a port-wide administrator grant.
-    pub(crate) fn is_port_wide_admin(&self) -> bool {
+    pub fn is_port_wide_admin(&self) -> bool {
         self.role == Role::Administrator && self.terminal.is_none()
     }
 

@@ -45,7 +45,7 @@ impl fmt::Display for Actor {
 
 impl Actor {
     /// Returns the source to record for inspections that this actor opens, or `None` if it cannot open any.
-    pub(crate) fn into_source_id(self) -> Option<SourceId> {
+    pub fn into_source_id(self) -> Option<SourceId> {
         match self {
             Self::External { source, .. } => Some(source),
             Self::Placed {

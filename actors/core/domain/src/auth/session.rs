@@ -8,7 +8,7 @@ use crate::base::codec::canonical;
 use crate::base::id::{Digest, Timestamp};
 
 /// The session limit per person. Beyond it, the least recently used session is evicted.
-pub(crate) const MAX_SESSIONS_PER_PERSON: usize = 32;
+pub const MAX_SESSIONS_PER_PERSON: usize = 32;
 
 /// The credential used to log in.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -92,7 +92,7 @@ impl Sessions {
     }
 
     /// Returns whether `name` has a session or a login link.
-    pub(crate) fn has_any(&self, name: &Name) -> bool {
+    pub fn has_any(&self, name: &Name) -> bool {
         self.open.values().any(|session| session.name == *name) || self.links.values().any(|link| link.name == *name)
     }
 
@@ -106,12 +106,14 @@ impl Sessions {
         self.len() == 0
     }
 
-    pub(crate) fn add_link(&mut self, digest: Digest, link: LoginLink, now: Timestamp) {
+    /// Stores a login link, and removes expired links and sessions.
+    pub fn add_link(&mut self, digest: Digest, link: LoginLink, now: Timestamp) {
         self.remove_expired(now);
         self.links.insert(digest, link);
     }
 
-    pub(crate) fn begin(&mut self, digest: Digest, session: Session, link: Option<Digest>) {
+    /// Starts a session, and spends the login link that it came from.
+    pub fn begin(&mut self, digest: Digest, session: Session, link: Option<Digest>) {
         self.remove_expired(session.began);
         if let Some(link) = link {
             self.links.remove(&link);
@@ -129,14 +131,15 @@ impl Sessions {
         self.open.insert(digest, session);
     }
 
-    pub(crate) fn touch(&mut self, digest: &Digest, at: Timestamp) {
+    /// Resets a session's idle timeout.
+    pub fn touch(&mut self, digest: &Digest, at: Timestamp) {
         if let Some(session) = self.open.get_mut(digest) {
             session.used = at;
         }
     }
 
     /// Ends the given session or, if `session` is `None`, all sessions and login links of `name`.
-    pub(crate) fn end(&mut self, name: &Name, session: Option<Digest>) {
+    pub fn end(&mut self, name: &Name, session: Option<Digest>) {
         match session {
             Some(session) => {
                 self.open.remove(&session);

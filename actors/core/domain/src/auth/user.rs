@@ -45,7 +45,8 @@ pub struct CredentialState {
 canonical!(struct CredentialState { record, spent_step, spent_recovery_codes, attempts, attempted_step });
 
 impl CredentialState {
-    pub(crate) fn new(record: Digest, spent_step: u64) -> Self {
+    /// Creates the state of new credentials, whose codes are spent up to `spent_step`.
+    pub fn new(record: Digest, spent_step: u64) -> Self {
         Self {
             record,
             spent_step,

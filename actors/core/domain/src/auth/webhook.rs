@@ -44,7 +44,8 @@ impl Suspension {
         self.detail(name).to_string()
     }
 
-    pub(crate) fn detail(self, name: &WebhookName) -> Detail {
+    /// Returns the text of the alarm about the suspended webhook.
+    pub fn detail(self, name: &WebhookName) -> Detail {
         let cause = match self {
             Self::Gone => detail!("webhook-receiver-gone"),
             Self::Restored => detail!("webhook-cluster-restored"),
@@ -142,12 +143,13 @@ canonical!(struct Progress { name, run, next });
 
 /// A restore from a backup.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Restore {
+pub struct Restore {
     /// The first entry of the new cluster.
-    pub(crate) entry: EntryNo,
-    pub(crate) at: Timestamp,
+    pub entry: EntryNo,
+    /// The time of the restore.
+    pub at: Timestamp,
     /// The cluster that the backup was taken from.
-    pub(crate) former: ClusterId,
+    pub former: ClusterId,
 }
 
 canonical!(struct Restore { entry, at, former });
@@ -165,9 +167,10 @@ pub struct EntryOrigin {
 /// The webhooks of a cluster. Cloning is O(1).
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct Webhooks {
-    pub(crate) by_name: OrdMap<WebhookName, Webhook>,
+    /// The subscriptions.
+    pub by_name: OrdMap<WebhookName, Webhook>,
     /// Oldest first.
-    pub(crate) restores: Vector<Restore>,
+    pub restores: Vector<Restore>,
 }
 
 canonical!(struct Webhooks { by_name, restores });

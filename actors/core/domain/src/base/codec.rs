@@ -98,7 +98,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Returns the unread bytes.
-    pub(crate) fn rest(&self) -> &'a [u8] {
+    pub fn rest(&self) -> &'a [u8] {
         self.rest
     }
 
@@ -131,7 +131,7 @@ pub(crate) fn skip_list<T: Canonical>(from: &mut Reader<'_>) -> Result<usize, Co
 }
 
 /// Skips a struct field. The accessor is used only to infer the field's type.
-pub(crate) fn skip_field<S, T: Canonical>(from: &mut Reader<'_>, _: fn(&S) -> &T) -> Result<(), CodecError> {
+pub fn skip_field<S, T: Canonical>(from: &mut Reader<'_>, _: fn(&S) -> &T) -> Result<(), CodecError> {
     T::skip(from)
 }
 
@@ -204,7 +204,8 @@ impl<const N: usize> Canonical for [i32; N] {
     }
 }
 
-pub(crate) fn put_len(len: usize, out: &mut Vec<u8>) {
+/// Writes the length of a list or text.
+pub fn put_len(len: usize, out: &mut Vec<u8>) {
     let len = u32::try_from(len).expect("a canonical value is far below 4 GiB: every input has a size limit");
     len.put(out);
 }
@@ -291,6 +292,20 @@ impl<T: Canonical> Canonical for Box<T> {
     }
 }
 
+/// Encoded in the same way as a `Vec`.
+impl<T: Canonical> Canonical for std::sync::Arc<[T]> {
+    fn put(&self, out: &mut Vec<u8>) {
+        put_len(self.len(), out);
+        for value in self.iter() {
+            value.put(out);
+        }
+    }
+
+    fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
+        Vec::<T>::take(from).map(Self::from)
+    }
+}
+
 impl<A: Canonical, B: Canonical> Canonical for (A, B) {
     fn put(&self, out: &mut Vec<u8>) {
         self.0.put(out);
@@ -357,6 +372,7 @@ impl<T: Canonical + Clone> Canonical for imbl::Vector<T> {
 
 /// Implements [`Canonical`] for a struct (fields in the order given), a tuple struct of one field, or an enum (tag and
 /// fields). `text & facts` encodes a sentence and its optional typed form as one [`Detail`](crate::detail::Detail).
+#[macro_export]
 macro_rules! canonical {
     (@put $out:ident $field:ident) => { $crate::codec::Canonical::put($field, $out) };
     (@put $out:ident $text:ident $facts:ident) => { $crate::detail::encoding::put_fields($text, $facts, $out) };
@@ -440,11 +456,11 @@ macro_rules! canonical {
         }
     };
 }
-pub(crate) use canonical;
+pub use canonical;
 
 /// Writes a field that was added in a later version, as `tag` followed by the value. Writes nothing if the field has
 /// its default value. The decoder detects the field by its tag, so the next field must never begin with that byte.
-pub(crate) fn put_tagged<T: Canonical + Default + PartialEq>(tag: u8, value: &T, out: &mut Vec<u8>) {
+pub fn put_tagged<T: Canonical + Default + PartialEq>(tag: u8, value: &T, out: &mut Vec<u8>) {
     if *value != T::default() {
         out.push(tag);
         value.put(out);
@@ -452,7 +468,7 @@ pub(crate) fn put_tagged<T: Canonical + Default + PartialEq>(tag: u8, value: &T,
 }
 
 /// Reads a field written by [`put_tagged`].
-pub(crate) fn take_tagged<T: Canonical + Default + PartialEq>(
+pub fn take_tagged<T: Canonical + Default + PartialEq>(
     tag: u8,
     type_name: &'static str,
     from: &mut Reader<'_>,

@@ -150,7 +150,7 @@ impl Detail {
     }
 
     /// Returns whether `part` is this detail or nested in it.
-    pub(crate) fn contains(&self, part: &Self) -> bool {
+    pub fn contains(&self, part: &Self) -> bool {
         self.find_by(&|detail| detail == part).is_some()
     }
 

@@ -313,7 +313,7 @@ impl FindingCode {
     }
 
     /// Returns whether the code records the start, expiry or end of a wait for missing input.
-    pub(crate) fn records_wait(self) -> bool {
+    pub fn records_wait(self) -> bool {
         matches!(self, Self::InputAwaited | Self::InputOverdue | Self::InputReceived)
     }
 

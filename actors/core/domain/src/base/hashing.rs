@@ -15,7 +15,7 @@ use crate::base::id::Digest;
 const MIN_SIMD_BATCH: usize = 4;
 
 /// Returns the SHA-256 digest of `prefix || message` for each message, in order.
-pub(crate) fn sha256_batch(prefix: &[u8], messages: &[&[u8]]) -> Vec<Digest> {
+pub fn sha256_batch(prefix: &[u8], messages: &[&[u8]]) -> Vec<Digest> {
     if messages.len() < MIN_SIMD_BATCH || !*USE_SIMD {
         return hash_sequentially(prefix, messages);
     }

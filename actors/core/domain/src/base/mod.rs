@@ -3,11 +3,10 @@
 pub(crate) mod accents;
 pub mod backoff;
 pub mod codec;
-pub(crate) mod compression;
 #[macro_use]
 pub mod detail;
 pub mod finding;
-pub(crate) mod hashing;
+pub mod hashing;
 pub mod id;
 pub mod merkle;
 pub(crate) mod refusal;

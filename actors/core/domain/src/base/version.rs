@@ -16,9 +16,8 @@
 //!   applying an event to an inspection (`log/transitions.rs`): closed inspections are rebuilt from their own entries
 //!   alone.
 //! - **New ledger state:** leave the field at its default until its rule is active. Write it at the end of the
-//!   snapshot, and only if the rule is active (`ledger/snapshot.rs`).
-//! - **A new command:** declare the version required to decode it in
-//!   [`CommandBody::required_version`](crate::command::CommandBody::required_version).
+//!   snapshot, and only if the rule is active (the ledger's `state/snapshot.rs`).
+//! - **A new command:** declare the version required to decode it with `since` in its row.
 //! - **A new finding code:** declare the first version whose commands may contain it in
 //!   [`FindingCode::min_version`](crate::finding::FindingCode::min_version), and report it only once that is active.
 //!
@@ -224,7 +223,8 @@ impl Canonical for Version {
     }
 }
 
-pub(crate) fn version_decode_error(reason: String) -> CodecError {
+/// Returns the error for a cluster version that cannot be decoded.
+pub fn version_decode_error(reason: String) -> CodecError {
     CodecError::Invalid {
         what: "cluster version",
         why: reason,

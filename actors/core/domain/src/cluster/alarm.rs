@@ -23,9 +23,9 @@ use crate::freight::equipment::EquipmentId;
 use crate::screening::chart_key::ChartKey;
 
 /// Maximum number of stored alarms. Further alarms appear only in the decision log.
-pub(crate) const ALARMS_MAX: usize = 10_000;
+pub const ALARMS_MAX: usize = 10_000;
 /// Maximum time for which an alarm can be shelved, in milliseconds (one week).
-pub(crate) const SHELVED_MAX_MS: u64 = 7 * 24 * 3600 * 1000;
+pub const SHELVED_MAX_MS: u64 = 7 * 24 * 3600 * 1000;
 
 /// The kind and subject of an alarm. There is at most one alarm per key.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, strum::IntoStaticStr)]
@@ -274,7 +274,7 @@ impl AlarmKey {
     }
 
     /// Returns whether the alarm reports a one-off incident instead of an ongoing condition.
-    pub(crate) fn is_incident(&self) -> bool {
+    pub fn is_incident(&self) -> bool {
         matches!(
             self,
             Self::Exit(_)
@@ -295,7 +295,7 @@ impl AlarmKey {
     }
 
     /// Returns whether a different detail text indicates a new cause, not just a newer measurement.
-    pub(crate) fn can_have_multiple_causes(&self) -> bool {
+    pub fn can_have_multiple_causes(&self) -> bool {
         self.is_incident()
             || matches!(
                 self,
@@ -541,7 +541,7 @@ impl Alarms {
 
     /// Retains only the drift alarms whose control charts still show drift. A chart stops showing drift when it is
     /// restarted, either on its own or because of a policy change.
-    pub(crate) fn retain_drift_alarms(&mut self, is_drifting: impl Fn(&ChartKey) -> bool) {
+    pub fn retain_drift_alarms(&mut self, is_drifting: impl Fn(&ChartKey) -> bool) {
         let is_resolved = |key: &AlarmKey| matches!(key, AlarmKey::Drift(chart) if !is_drifting(chart));
         if self.0.keys().any(is_resolved) {
             self.0 = std::mem::take(&mut self.0)
@@ -552,7 +552,7 @@ impl Alarms {
     }
 
     /// Raises an alarm. If its cause had cleared and now recurs, the alarm must be acknowledged again.
-    pub(crate) fn raise(&mut self, key: AlarmKey, entry: EntryNo, at: Timestamp, cause: Detail) {
+    pub fn raise(&mut self, key: AlarmKey, entry: EntryNo, at: Timestamp, cause: Detail) {
         let (detail, facts) = cause.into_fields();
         let full = self.is_full();
         match self.0.get_mut(&key) {
@@ -582,7 +582,7 @@ impl Alarms {
 
     /// Like [`Self::raise`], but a further incident or a new cause resets an existing alarm to unacknowledged and
     /// unshelved.
-    pub(crate) fn renew(&mut self, key: AlarmKey, entry: EntryNo, at: Timestamp, mut cause: Detail) {
+    pub fn renew(&mut self, key: AlarmKey, entry: EntryNo, at: Timestamp, mut cause: Detail) {
         let is_new_cause =
             |existing: &&Alarm| key.is_incident() || (key.can_have_multiple_causes() && !existing.has_cause(&cause));
         let Some(existing) = self.0.get(&key).filter(is_new_cause) else {
@@ -609,7 +609,7 @@ impl Alarms {
     }
 
     /// Records that the cause has cleared, and removes the alarm if it was acknowledged.
-    pub(crate) fn clear(&mut self, key: &AlarmKey, at: Timestamp) {
+    pub fn clear(&mut self, key: &AlarmKey, at: Timestamp) {
         // These need no acknowledgement once the container is dealt with, and would otherwise fill the list.
         if matches!(
             key,
@@ -626,7 +626,7 @@ impl Alarms {
     }
 
     /// Acknowledges an alarm, and removes it unless its cause is ongoing.
-    pub(crate) fn acknowledge(&mut self, key: &AlarmKey, response: Response) {
+    pub fn acknowledge(&mut self, key: &AlarmKey, response: Response) {
         if let Some(alarm) = self.0.get_mut(key) {
             // An incident has no condition that could clear later.
             match alarm.returned_at.is_some() || key.is_incident() {
@@ -637,14 +637,14 @@ impl Alarms {
     }
 
     /// Shelves an alarm until `until`. A time in the past unshelves it.
-    pub(crate) fn shelve(&mut self, key: &AlarmKey, until: Timestamp, response: Response) {
+    pub fn shelve(&mut self, key: &AlarmKey, until: Timestamp, response: Response) {
         if let Some(alarm) = self.0.get_mut(key) {
             alarm.shelved = (until > response.at).then_some((until, response));
         }
     }
 
     /// Removes the alarms about nodes, for use when those nodes belong to a former cluster.
-    pub(crate) fn remove_node_alarms(&mut self) {
+    pub fn remove_node_alarms(&mut self) {
         let is_node_alarm = |key: &AlarmKey| {
             matches!(
                 key,
@@ -667,7 +667,7 @@ impl Alarms {
     }
 
     /// Removes an alarm without acknowledgement, because its subject no longer exists.
-    pub(crate) fn remove(&mut self, key: &AlarmKey) {
+    pub fn remove(&mut self, key: &AlarmKey) {
         self.0.remove(key);
     }
 }

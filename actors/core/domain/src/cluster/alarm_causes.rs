@@ -55,7 +55,7 @@ impl Alarm {
 }
 
 /// Shortens the cause that a node reports to the length that the ledger accepts.
-pub(crate) fn shorten_cause(mut cause: Detail) -> Detail {
+pub fn shorten_cause(mut cause: Detail) -> Detail {
     let text = legacy::text(&cause);
     if text.len() <= TEXT_MAX {
         return cause;

@@ -15,10 +15,10 @@ pub const PLAN_MAX: usize = 16 << 10;
 pub const DURATION_MAX_MS: u64 = 24 * 3_600_000;
 
 /// Lifetime of an approval (one work shift), in milliseconds, measured by the decision log's timestamps.
-pub(crate) const APPROVAL_TTL_MS: u64 = 8 * 3_600_000;
+pub const APPROVAL_TTL_MS: u64 = 8 * 3_600_000;
 
 /// Maximum number of unused approvals.
-pub(crate) const APPROVALS_MAX: usize = 100;
+pub const APPROVALS_MAX: usize = 100;
 
 /// The ledger's drill state.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -39,13 +39,15 @@ impl Drills {
         self.approvals.iter().filter(move |approval| now < approval.ends)
     }
 
-    pub(crate) fn approve(&mut self, new: Approval, now: Timestamp) {
+    /// Records an approval, which replaces the same person's earlier approval of that plan.
+    pub fn approve(&mut self, new: Approval, now: Timestamp) {
         self.approvals
             .retain(|old| now < old.ends && (old.plan, &old.by) != (new.plan, &new.by));
         self.approvals.push(new);
     }
 
-    pub(crate) fn begin(&mut self, drill: Drill) {
+    /// Starts a drill, and spends the approvals of its plan.
+    pub fn begin(&mut self, drill: Drill) {
         let plan = plan_digest(&drill.plan);
         self.approvals.retain(|approval| approval.plan != plan);
         self.begun = Some(drill);

@@ -12,7 +12,7 @@ use crate::screening::rollout::Evaluation;
 
 /// The valid range for a training job's hold rate: the share of compliant containers that may be held, in parts per
 /// million.
-pub(crate) const HOLD_RATES_PPM: RangeInclusive<u32> = 100..=500_000;
+pub const HOLD_RATES_PPM: RangeInclusive<u32> = 100..=500_000;
 /// A running job counts as `Lost` if its worker sends no report for this long.
 const LEASE_MS: u64 = 3 * 60_000;
 /// A day, plus slack for a slow backup and a daylight-saving change.
@@ -81,7 +81,8 @@ pub enum JobState {
 canonical!(enum JobState { 1 => Queued, 2 => Running, 3 => Succeeded, 4 => Failed, 5 => Cancelled, 6 => Lost });
 
 impl JobState {
-    pub(crate) fn is_open(self) -> bool {
+    /// Whether the job is queued or running.
+    pub fn is_open(self) -> bool {
         matches!(self, Self::Queued | Self::Running)
     }
 }
@@ -181,8 +182,9 @@ pub struct Job {
     /// The result of successful training.
     pub result: Option<TrainingResult>,
     /// The last recorded state. Unlike [`Self::state_at`], it stays `Running` when the worker's lease expires.
-    pub(crate) state: JobState,
-    pub(crate) worker: Option<Principal>,
+    pub state: JobState,
+    /// The worker that claimed the job, if any.
+    pub worker: Option<Principal>,
 }
 
 canonical!(struct Job { id, spec, requested_by, requested_at, updated_at, detail, percent, result, state, worker });
@@ -240,7 +242,8 @@ impl Jobs {
         self.recent.values().rev()
     }
 
-    pub(crate) fn of_kind(&self, kind: JobKind) -> impl Iterator<Item = &Job> {
+    /// Returns the jobs of a kind, newest first.
+    pub fn of_kind(&self, kind: JobKind) -> impl Iterator<Item = &Job> {
         self.newest_first().filter(move |job| job.spec.kind() == kind)
     }
 
@@ -260,7 +263,7 @@ impl Jobs {
     }
 
     /// Returns the key and detail of each backup alarm that should currently be raised.
-    pub(crate) fn alarm_causes(&self, now: Timestamp) -> Vec<(AlarmKey, Detail)> {
+    pub fn alarm_causes(&self, now: Timestamp) -> Vec<(AlarmKey, Detail)> {
         let mut causes = Vec::new();
         for (kind, alarm) in [
             (JobKind::Backup, BackupAlarm::Failed),
@@ -291,7 +294,8 @@ impl Jobs {
         causes
     }
 
-    pub(crate) fn apply(&mut self, change: JobChange, by: Principal, entry: EntryNo, at: Timestamp) {
+    /// Applies a logged change.
+    pub fn apply(&mut self, change: JobChange, by: Principal, entry: EntryNo, at: Timestamp) {
         match change {
             JobChange::Request(spec) => {
                 self.retire_earlier_jobs(spec.kind(), at);
@@ -318,7 +322,7 @@ impl Jobs {
     }
 
     /// Queues a backup of the log up to `entry`, if backups are scheduled. A running backup may lack that entry.
-    pub(crate) fn queue_backup(&mut self, by: Principal, entry: EntryNo, at: Timestamp) {
+    pub fn queue_backup(&mut self, by: Principal, entry: EntryNo, at: Timestamp) {
         let is_queued = self.of_kind(JobKind::Backup).any(|job| job.state == JobState::Queued);
         if self.expects_nightly_backup() && !is_queued {
             self.apply(JobChange::Request(JobSpec::Backup), by, entry, at);
@@ -326,7 +330,7 @@ impl Jobs {
     }
 
     /// Cancels all open jobs after a restore, including the job that made the restored backup.
-    pub(crate) fn on_restore(&mut self, at: Timestamp) {
+    pub fn on_restore(&mut self, at: Timestamp) {
         let open = Vec::from_iter(self.newest_first().filter(|job| job.state.is_open()).map(|job| job.id));
         for id in open {
             self.edit(id, |job| {

@@ -27,7 +27,7 @@ pub struct Recipient {
     /// The time at which the mail server last accepted a message.
     pub sent_at: Option<Timestamp>,
     /// The cursor: for each kind, how many of the raised alarms need no further message.
-    pub(crate) sent: OrdMap<String, u64>,
+    pub sent: OrdMap<String, u64>,
 }
 
 canonical!(struct Recipient { id, sent_at, sent });
@@ -41,7 +41,8 @@ pub struct Outbox {
     pub recipients: Vec<Recipient>,
     /// Set by a restore, because the cluster may be a test copy. Alarms are still counted.
     pub suspended: bool,
-    pub(crate) raised: OrdMap<String, AlarmCount>,
+    /// The number of alarms raised, by kind.
+    pub raised: OrdMap<String, AlarmCount>,
 }
 
 canonical!(struct Outbox { settings, recipients, suspended, raised });
@@ -63,7 +64,8 @@ impl Outbox {
 }
 
 impl Recipient {
-    pub(crate) fn sent_count(&self, kind: &str) -> u64 {
+    /// Returns how many alarms of a kind need no further message to this recipient.
+    pub fn sent_count(&self, kind: &str) -> u64 {
         self.sent.get(kind).copied().unwrap_or(0)
     }
 }

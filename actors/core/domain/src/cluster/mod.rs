@@ -1,7 +1,7 @@
 //! Nodes, actor placement, messages, readiness, alarms and drills.
 
 pub mod alarm;
-pub(crate) mod alarm_causes;
+pub mod alarm_causes;
 pub mod drill;
 pub mod job;
 pub mod mail;
@@ -9,6 +9,6 @@ pub mod message;
 pub mod placement;
 pub mod readiness;
 pub mod recovery;
-pub(crate) mod replicas;
+pub mod replicas;
 pub mod roster;
 pub mod store_fault;

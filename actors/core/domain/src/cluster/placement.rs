@@ -235,7 +235,7 @@ fn move_to(actor: &PlaceableActor, host: &EligibleNode) -> Move {
 
 /// Returns the rendezvous hashing score of `node` for `key`, which may identify an actor or any other placed item. The
 /// highest score wins.
-pub(crate) fn rendezvous_score(key: &(impl Canonical + Clone), node: NodeId) -> u64 {
+pub fn rendezvous_score(key: &(impl Canonical + Clone), node: NodeId) -> u64 {
     let digest = crate::base::id::Digest::of(&crate::base::codec::to_bytes(&(key.clone(), node)));
     digest.0[..8]
         .iter()

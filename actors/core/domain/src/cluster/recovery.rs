@@ -115,13 +115,15 @@ impl Check {
 
 /// A recovery's checks, with lookups from entry number to check and back.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub(crate) struct Checks {
-    pub(crate) by_number: OrdMap<u16, Check>,
-    pub(crate) numbers: OrdMap<Check, u16>,
+pub struct Checks {
+    /// The checks, by their number.
+    pub by_number: OrdMap<u16, Check>,
+    /// The number of each check.
+    pub numbers: OrdMap<Check, u16>,
     /// For each scanner, the time by which all its records from before the restore were delivered and interpreted.
-    pub(crate) caught_up: OrdMap<DeviceId, Timestamp>,
+    pub caught_up: OrdMap<DeviceId, Timestamp>,
     /// Visits still to be closed by the confirmation being applied. Empty between commands.
-    pub(crate) visits_to_close: OrdSet<InspectionNo>,
+    pub visits_to_close: OrdSet<InspectionNo>,
 }
 
 canonical!(struct Checks { by_number, numbers, caught_up } besides { visits_to_close });
@@ -167,19 +169,19 @@ pub struct Recovery {
     /// The principals that have sent a report.
     pub reporters: Vector<Principal>,
     /// Numbered from 1.
-    pub(crate) entries: Vector<Entry>,
+    pub entries: Vector<Entry>,
     /// The terminals whose report is complete.
-    pub(crate) reported: Vector<TerminalId>,
+    pub reported: Vector<TerminalId>,
     /// The first officer's latest confirmation, which may have lapsed, followed by the second officer's.
-    pub(crate) confirmations: Vector<Confirmation>,
+    pub confirmations: Vector<Confirmation>,
     /// The time of the restore, in minutes since 1970. It forms the leading digits of this cluster's epochs (its
     /// actors' fencing tokens), so that they exceed those of the former cluster.
-    pub(crate) generation: u64,
+    pub generation: u64,
     /// `None` unless the freeze was in effect at cluster version 6 or later.
-    pub(crate) checks: Option<Checks>,
+    pub checks: Option<Checks>,
 }
 
 canonical!(struct Recovery { since, at, restored_until, ended, reporters, entries, reported, confirmations, generation } besides { checks });
 
 /// An epoch equals `generation * EPOCHS_PER_GENERATION` plus the number of the command that created it.
-pub(crate) const EPOCHS_PER_GENERATION: u64 = 10_000_000_000;
+pub const EPOCHS_PER_GENERATION: u64 = 10_000_000_000;

@@ -144,7 +144,8 @@ impl StoreFault {
         self.to_detail(node).to_string()
     }
 
-    pub(crate) fn to_detail(&self, node: NodeId) -> Detail {
+    /// Returns the text of the alarm about this fault on `node`.
+    pub fn to_detail(&self, node: NodeId) -> Detail {
         let (title, directory, cause) = (self.store.title(), self.store.directory(), &self.cause);
         let space_advice = detail!("store-enlarge-volume", directory);
         match self.condition {

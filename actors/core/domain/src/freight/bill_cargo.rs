@@ -48,7 +48,7 @@ impl Manifest {
     }
 
     /// Turns the quantities into totals for all containers, because each container's part is unknown.
-    pub(crate) fn spread_over_containers(&mut self) {
+    pub fn spread_over_containers(&mut self) {
         for (bill, mass_g) in masses_by_bill(self).filter(|(_, mass_g)| *mass_g > 0) {
             self.share_mass(Some(bill), mass_g);
         }

@@ -55,7 +55,8 @@ impl Manifest {
         Some(finding)
     }
 
-    pub(crate) fn impossible_mass_finding(&self) -> Option<Finding> {
+    /// Returns a finding if a declared mass exceeds what such a container can carry.
+    pub fn impossible_mass_finding(&self) -> Option<Finding> {
         let max_g = match self.size_type.get(2..) {
             Some(kind) if kind.starts_with('P') || kind == "FR" => PLATFORM_CARGO_MAX_G,
             _ => CARGO_MAX_G,
@@ -75,7 +76,8 @@ impl Manifest {
         })
     }
 
-    pub(crate) fn clear_masses(&mut self) {
+    /// Removes every declared mass.
+    pub fn clear_masses(&mut self) {
         self.gross_mass_g = None;
         for item in &mut self.goods {
             (item.gross_mass_g, item.net_mass_g) = (None, None);

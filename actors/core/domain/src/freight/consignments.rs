@@ -14,10 +14,10 @@ use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::routing::BillNo;
 
 /// The field of the `SAME_LOAD` finding which says that documents repeat a consignment.
-pub(crate) const REPEATED_BILL_FIELD: &str = "bill";
+pub const REPEATED_BILL_FIELD: &str = "bill";
 
 /// Returns the bills that identify a document's consignments. A master bill is ignored if there are house bills.
-pub(crate) fn consignment_bills(document: &Manifest) -> BTreeSet<&BillNo> {
+pub fn consignment_bills(document: &Manifest) -> BTreeSet<&BillNo> {
     let routing = &document.routing;
     let item_bills = BTreeSet::from_iter(routing.details.goods_bills.iter().flatten());
     if !item_bills.is_empty() {
@@ -28,7 +28,8 @@ pub(crate) fn consignment_bills(document: &Manifest) -> BTreeSet<&BillNo> {
     own_bills.map(|bill| &bill.number).collect()
 }
 
-pub(crate) fn has_house_bill(document: &Manifest) -> bool {
+/// Whether the document names a house bill of lading.
+pub fn has_house_bill(document: &Manifest) -> bool {
     document.routing.bills.iter().any(|bill| bill.house)
 }
 
@@ -43,7 +44,7 @@ pub(super) fn goods_bills(document: &Manifest) -> Vec<Option<BillNo>> {
 
 /// Returns `document` without the `excluded` consignments, or `None` if it has no others. All parties are retained, and
 /// so are goods whose consignment is unknown.
-pub(crate) fn without_consignments(document: &Manifest, excluded: &BTreeSet<&BillNo>) -> Option<Manifest> {
+pub fn without_consignments(document: &Manifest, excluded: &BTreeSet<&BillNo>) -> Option<Manifest> {
     let spellings = BTreeSet::from_iter(excluded.iter().flat_map(|bill| bill.spellings()));
     let is_excluded =
         |bill: &BillNo| spellings.contains(bill) || bill.spellings().any(|spelling| excluded.contains(&spelling));
@@ -69,7 +70,7 @@ pub(crate) fn without_consignments(document: &Manifest, excluded: &BTreeSet<&Bil
 
 /// Merges the consignments of both documents under the reference of `new`. The result is not truncated to any size
 /// limit.
-pub(crate) fn merge_consignments(earlier: &PackedManifest, new: &PackedManifest) -> PackedManifest {
+pub fn merge_consignments(earlier: &PackedManifest, new: &PackedManifest) -> PackedManifest {
     let both = [earlier.clone(), new.clone()];
     let mut merged = merge_declarations(&both);
     merged.document.clone_from(&new.document);
@@ -104,7 +105,7 @@ fn union<T: Clone + PartialEq>(first: &[T], second: &[T]) -> Vec<T> {
 
 /// Merges declarations, counting the mass of each load once. A master bill and its house bills describe the same goods,
 /// as do the two legs of a transhipment.
-pub(crate) fn merge_as_one_load(declarations: &[PackedManifest]) -> PackedManifest {
+pub fn merge_as_one_load(declarations: &[PackedManifest]) -> PackedManifest {
     let mut merged = merge_declarations(declarations);
     let own = without_joined(declarations);
     let declarations = own.as_deref().unwrap_or(declarations);
@@ -139,7 +140,7 @@ pub(crate) fn merge_load(declarations: &[PackedManifest], counts_once: bool) -> 
 }
 
 /// Returns the documents without the consignments that an earlier one has too, or `None` if there are none.
-pub(crate) fn without_repeats(declarations: &[PackedManifest]) -> Option<Vec<PackedManifest>> {
+pub fn without_repeats(declarations: &[PackedManifest]) -> Option<Vec<PackedManifest>> {
     if declarations.len() < 2 {
         return None;
     }

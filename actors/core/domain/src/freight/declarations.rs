@@ -19,10 +19,10 @@ use crate::freight::routing::Routing;
 
 /// A plan's mass may differ from a manifest's by 10% plus this allowance, in grams, because senders disagree on whether
 /// the mass includes the tare.
-pub(crate) const TARE_ALLOWANCE_G: u64 = 5_000_000;
+pub const TARE_ALLOWANCE_G: u64 = 5_000_000;
 
 /// Merges the declarations into one manifest. Plans only supply fields that the other documents lack.
-pub(crate) fn merge_declarations(declarations: &[PackedManifest]) -> PackedManifest {
+pub fn merge_declarations(declarations: &[PackedManifest]) -> PackedManifest {
     if let [only] = declarations {
         return only.clone();
     }
@@ -96,7 +96,7 @@ fn fill_gaps(manifest: &mut Manifest, plan: &Manifest) {
 }
 
 /// Describes how a stowage plan or discharge list contradicts a manifest, if it does.
-pub(crate) fn plan_differences(plan: &Manifest, manifest: &Manifest) -> Option<Detail> {
+pub fn plan_differences(plan: &Manifest, manifest: &Manifest) -> Option<Detail> {
     if plan.routing.full && manifest.empty {
         return Some(detail!("plan-full-manifest-empty"));
     }
@@ -110,7 +110,8 @@ pub(crate) fn plan_differences(plan: &Manifest, manifest: &Manifest) -> Option<D
     undeclared_dangerous_goods(plan, manifest).or_else(|| mass_difference(plan.declared_mass_g()?, manifest))
 }
 
-pub(crate) fn undeclared_dangerous_goods(plan: &Manifest, manifest: &Manifest) -> Option<Detail> {
+/// Describes dangerous goods that the stowage plan lists and the manifest does not, if any.
+pub fn undeclared_dangerous_goods(plan: &Manifest, manifest: &Manifest) -> Option<Detail> {
     let declared = |number: &u16| manifest.goods.iter().any(|item| item.dangerous_goods == Some(*number));
     let mut dangerous = plan.goods.iter().filter_map(|item| item.dangerous_goods);
     let number = dangerous.find(|number| !declared(number))?;
@@ -118,7 +119,7 @@ pub(crate) fn undeclared_dangerous_goods(plan: &Manifest, manifest: &Manifest) -
 }
 
 /// Describes the difference between the `planned` mass, in grams, and the manifest's mass, if it exceeds the tolerance.
-pub(crate) fn mass_difference(planned: u64, manifest: &Manifest) -> Option<Detail> {
+pub fn mass_difference(planned: u64, manifest: &Manifest) -> Option<Detail> {
     let stated = manifest.declared_mass_g()?;
     (planned.abs_diff(stated) > stated / 10 + TARE_ALLOWANCE_G).then(|| {
         detail!(
@@ -133,7 +134,7 @@ pub(crate) fn mass_difference(planned: u64, manifest: &Manifest) -> Option<Detai
 ///
 /// Carriers often classify only the main goods, and imprecisely, so one shared Harmonised System (HS) chapter counts as
 /// agreement. Goods without a code match anything.
-pub(crate) fn declarant_differences(documents: &[PackedManifest]) -> Option<Detail> {
+pub fn declarant_differences(documents: &[PackedManifest]) -> Option<Detail> {
     let of_kind = |kind| {
         documents
             .iter()
@@ -171,7 +172,7 @@ fn hs_chapters<'a>(manifests: &[&'a PackedManifest]) -> Option<BTreeSet<&'a str>
 
 /// Returns whether an arrival report corrects a plan's full/empty status, mass or dangerous goods. If it corrects
 /// nothing, the plan is preferred, because it has more details.
-pub(crate) fn corrects_plan(report: &Manifest, plan: &Manifest) -> bool {
+pub fn corrects_plan(report: &Manifest, plan: &Manifest) -> bool {
     let is_known = |number| plan.goods.iter().any(|item| item.dangerous_goods == number);
     let masses = plan.declared_mass_g().zip(report.declared_mass_g());
     lacks_cargo_info(plan)
@@ -228,7 +229,7 @@ fn sum_declarations(declarations: &[PackedManifest]) -> PackedManifest {
 }
 
 /// Returns the declarations with one added, replaced or removed. An `index` without a `new` declaration is a removal.
-pub(crate) fn revise_declarations(
+pub fn revise_declarations(
     known: &[PackedManifest],
     new: Option<PackedManifest>,
     index: Option<u32>,
@@ -248,11 +249,7 @@ pub(crate) fn revise_declarations(
 
 /// Returns whether a new version of a message has the same content for this container, so that no reassessment is
 /// needed.
-pub(crate) fn has_unchanged_content(
-    known: &[PackedManifest],
-    new: Option<&PackedManifest>,
-    index: Option<u32>,
-) -> bool {
+pub fn has_unchanged_content(known: &[PackedManifest], new: Option<&PackedManifest>, index: Option<u32>) -> bool {
     let known = index.and_then(|index| known.get(usize::try_from(index).ok()?));
     known.zip(new).is_some_and(|(known, new)| {
         let kind = DocumentKind::of(new);
@@ -270,7 +267,7 @@ pub(crate) fn has_unchanged_content(
 
 /// Returns whether two documents cover different consignments: their bills differ, or they are declarations with
 /// different parties.
-pub(crate) fn are_different_consignments(first: &Manifest, second: &Manifest) -> bool {
+pub fn are_different_consignments(first: &Manifest, second: &Manifest) -> bool {
     let has_extra_bill = |first: &Manifest, second: &Manifest| {
         let known = BTreeSet::from_iter(second.routing.bills.iter().map(|bill| &bill.number));
         first.routing.bills.iter().any(|bill| !known.contains(&bill.number))
@@ -289,19 +286,19 @@ pub(crate) fn are_different_consignments(first: &Manifest, second: &Manifest) ->
 }
 
 /// Returns whether the manifest has no information about the cargo.
-pub(crate) fn lacks_cargo_info(manifest: &Manifest) -> bool {
+pub fn lacks_cargo_info(manifest: &Manifest) -> bool {
     manifest.goods.is_empty() && manifest.gross_mass_g.is_none() && !manifest.empty
 }
 
 /// Returns whether a manifest or declaration lists goods. A plan's cargo remarks do not count.
-pub(crate) fn declares_goods(manifest: &Manifest) -> bool {
+pub fn declares_goods(manifest: &Manifest) -> bool {
     let named = |item: &GoodsItem| !item.commodity_code.is_empty() || !item.description.trim_ascii().is_empty();
     DocumentKind::of(manifest) != DocumentKind::Plan && manifest.goods.iter().any(named)
 }
 
 /// Describes how a new version of a document changes the declared goods. Returns `None` if it repeats all or some of
 /// them.
-pub(crate) fn change_of_goods(new: &Manifest, old: &Manifest) -> Option<Detail> {
+pub fn change_of_goods(new: &Manifest, old: &Manifest) -> Option<Detail> {
     if DocumentKind::of(old) == DocumentKind::Plan || !(declares_goods(old) || old.empty) {
         return None;
     }
@@ -339,7 +336,7 @@ pub(crate) fn description_words(item: &GoodsItem) -> impl Iterator<Item = String
 
 /// Describes how a later declaration contradicts the known goods. Returns `None` if it declares the same goods or a
 /// subset. Goods without a code match anything.
-pub(crate) fn contradiction(later: &Manifest, known: &Manifest) -> Option<Detail> {
+pub fn contradiction(later: &Manifest, known: &Manifest) -> Option<Detail> {
     let has_codes = known.goods.iter().any(|item| !item.commodity_code.is_empty());
     match later.goods.is_empty() || lacks_cargo_info(known) {
         true => None,
@@ -348,7 +345,7 @@ pub(crate) fn contradiction(later: &Manifest, known: &Manifest) -> Option<Detail
 }
 
 /// Describes how the current load differs from the load declared at the time of the scan, if it does.
-pub(crate) fn change_of_load(current: &Manifest, at_scan: &Manifest) -> Option<Detail> {
+pub fn change_of_load(current: &Manifest, at_scan: &Manifest) -> Option<Detail> {
     match (current.empty, at_scan.empty) {
         (true, false) => return Some(detail!("v4-declared-empty")),
         (false, true) => return Some(detail!("goods-in-empty")),

@@ -101,12 +101,12 @@ impl<'a> MessageReference<'a> {
     }
 
     /// Returns the voyage tag, if the message had a voyage.
-    pub(crate) fn voyage(self) -> Option<&'a str> {
+    pub fn voyage(self) -> Option<&'a str> {
         self.voyage
     }
 
     /// Returns whether both references have the same sender and message type.
-    pub(crate) fn same_sender(self, other: MessageReference<'_>) -> bool {
+    pub fn same_sender(self, other: MessageReference<'_>) -> bool {
         self.sender == other.sender
     }
 

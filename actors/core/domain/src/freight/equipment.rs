@@ -114,7 +114,7 @@ impl EquipmentId {
 
     /// Returns the deviations from ISO 6346 alone, which does not cover swap bodies or semi-trailers. Logs of cluster
     /// version 1 store this result for each container, so it must never change.
-    pub(crate) fn findings_of_version_1(&self) -> Vec<Finding> {
+    pub fn findings_of_version_1(&self) -> Vec<Finding> {
         self.deviations_from(ISO_6346_CATEGORIES)
     }
 

@@ -8,7 +8,7 @@
 
 mod codes;
 mod contacts;
-pub(crate) mod intake;
+pub mod intake;
 mod listed;
 mod tokens;
 mod vocabulary;

@@ -58,7 +58,7 @@ fn describes_groupage(description: &str) -> bool {
 }
 
 /// Makes the container of a groupage master wait for its house bills.
-pub(crate) fn mark_groupage(document: &mut PackedManifest) {
+pub fn mark_groupage(document: &mut PackedManifest) {
     for bill in groupage_bills(document) {
         document.routing.await_house_bills(&bill);
     }
@@ -163,7 +163,7 @@ fn is_master_absent(masters: &QuantityByBill, declarations: &[PackedManifest]) -
 ///
 /// Documents do not record which house bill belongs to which master. Each master must therefore appear in a document
 /// with house bills, and only the totals are compared.
-pub(crate) fn are_missing(declarations: &[PackedManifest]) -> bool {
+pub fn are_missing(declarations: &[PackedManifest]) -> bool {
     let mut masters = QuantityByBill::new();
     for document in declarations.iter().filter(|item| item.is_consolidated()) {
         if !document.empty && document.routing.direction != Some(Direction::RemainingOnBoard) {

@@ -218,7 +218,7 @@ canonical!(struct Party { role, identity });
 
 impl Party {
     /// Returns a copy with the identity replaced by its salted hash.
-    pub(crate) fn sealed(&self) -> Self {
+    pub fn sealed(&self) -> Self {
         Self {
             role: self.role,
             identity: self.identity.sealed(),
@@ -369,7 +369,7 @@ pub struct Announcement {
 
 impl Announcement {
     /// Encodes everything except the parties. The output is only suitable for comparing announcements.
-    pub(crate) fn put_without_parties(&self, out: &mut Vec<u8>) {
+    pub fn put_without_parties(&self, out: &mut Vec<u8>) {
         let Self {
             equipment,
             terminal,

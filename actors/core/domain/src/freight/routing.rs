@@ -115,7 +115,7 @@ impl VesselCall {
     }
 
     /// Returns whether both calls refer to the same vessel, or `None` if they have no comparable name or id.
-    pub(crate) fn same_vessel(&self, other: &Self) -> Option<bool> {
+    pub fn same_vessel(&self, other: &Self) -> Option<bool> {
         let [left, right] = [self, other].map(|call| search_key(&call.vessel_id).trim_start_matches("IMO").to_owned());
         let is_imo = |id: &str| id.bytes().all(|byte| byte.is_ascii_digit());
         if !left.is_empty() && !right.is_empty() && is_imo(&left) == is_imo(&right) {
@@ -127,7 +127,7 @@ impl VesselCall {
     }
 
     /// Returns whether `self` and `other` could be the same call. A field is compared only if both have a value for it.
-    pub(crate) fn is_compatible_with(&self, other: &Self) -> bool {
+    pub fn is_compatible_with(&self, other: &Self) -> bool {
         let voyages = [self, other].map(Self::voyage_key);
         let same_voyage = match &voyages {
             [left, right] if !left.is_empty() && !right.is_empty() => left == right,
@@ -137,7 +137,8 @@ impl VesselCall {
         same_voyage && self.same_vessel(other) != Some(false)
     }
 
-    pub(crate) fn fill_gaps(&mut self, other: &Self) {
+    /// Takes from `other` each value that this call lacks.
+    pub fn fill_gaps(&mut self, other: &Self) {
         fill_if_empty(&mut self.vessel_id, &other.vessel_id);
         fill_if_empty(&mut self.vessel_name, &other.vessel_name);
         fill_if_empty(&mut self.voyage, &other.voyage);
@@ -187,7 +188,7 @@ impl BillNo {
     }
 
     /// Returns the number without its four-letter carrier code, if it appears to start with one.
-    pub(crate) fn without_carrier_code(&self) -> Option<Self> {
+    pub fn without_carrier_code(&self) -> Option<Self> {
         let (code, rest) = self.0.split_at_checked(4)?;
         let is_code = code.bytes().all(|byte| byte.is_ascii_alphabetic());
         (is_code && rest.len() >= 6 && rest.bytes().any(|byte| byte.is_ascii_digit())).then(|| Self(rest.into()))
@@ -406,13 +407,14 @@ impl Routing {
         references.filter_map(|key| BillNo::new(key.strip_prefix(CONSOLIDATED_PREFIX)?).ok())
     }
 
-    pub(crate) fn shares_bill(&self, other: &Self) -> bool {
+    /// Whether both routings name a common bill of lading.
+    pub fn shares_bill(&self, other: &Self) -> bool {
         other.bills.iter().any(|bill| self.has_bill(&bill.number))
     }
 
     /// Returns whether the inbound or outbound calls match, or `None` if the routings have no calls in the same
     /// direction.
-    pub(crate) fn same_call(&self, other: &Self) -> Option<bool> {
+    pub fn same_call(&self, other: &Self) -> Option<bool> {
         let legs = [(&self.inbound, &other.inbound), (&self.outbound, &other.outbound)];
         legs.into_iter()
             .filter_map(|(one, other)| Some(one.as_ref()?.is_compatible_with(other.as_ref()?)))
@@ -448,7 +450,7 @@ impl Routing {
     }
 
     /// Fills missing fields from `other` and merges the bills.
-    pub(crate) fn fill_gaps(&mut self, other: &Self) {
+    pub fn fill_gaps(&mut self, other: &Self) {
         self.direction = self.direction.or(other.direction);
         for (call, other) in [
             (&mut self.inbound, &other.inbound),
@@ -482,7 +484,7 @@ impl Routing {
     }
 
     /// Returns whether the routing has only an outbound call.
-    pub(crate) fn is_outbound(&self) -> bool {
+    pub fn is_outbound(&self) -> bool {
         self.inbound.is_none() && self.outbound.is_some()
     }
 }

@@ -5,6 +5,7 @@
 
 mod clearance;
 mod contents;
+mod disclosure;
 mod leaf;
 mod personal;
 mod subjects;
@@ -65,6 +66,7 @@ use crate::sensing::scan::{Analysis, PassTiming, Scan, ScannerSpec};
 
 pub use crate::auth::actor::Actor;
 pub use crate::freight::amendment::Amendment;
+pub use disclosure::Disclosure;
 pub use leaf::{LEAF_MAX, Leaf};
 pub use subjects::Subjects;
 
@@ -72,7 +74,7 @@ pub use subjects::Subjects;
 events! {
     Cluster {
         /// The cluster was bootstrapped.
-        1 => Founded as "founded" about [] {
+        1 => Founded as "founded" about [] shows { Disclosure::of_policy(policy) } {
             /// Its id.
             cluster: ClusterId,
             /// The initial policy.
@@ -80,7 +82,7 @@ events! {
         },
         /// A node's process started. The actors of its previous process lose their placements, and their passes are
         /// aborted.
-        2 => NodeUp as "node_up" about [aborted] {
+        2 => NodeUp as "node_up" about [aborted] shows Whole {
             /// The node.
             node: NodeId,
             /// The boot id of the node's process.
@@ -93,7 +95,7 @@ events! {
             aborted: Vec<InspectionNo>,
         },
         /// A node's process stopped. Its actors lose their placements, and their passes are aborted.
-        3 => NodeDown as "node_down" about [aborted] {
+        3 => NodeDown as "node_down" about [aborted] shows Whole {
             /// The node.
             node: NodeId,
             /// The boot id of the node's process.
@@ -102,7 +104,7 @@ events! {
             aborted: Vec<InspectionNo>,
         },
         /// An actor was placed on a node.
-        4 => Placed as "placed" about [key, aborted] {
+        4 => Placed as "placed" about [key, aborted] shows Whole {
             /// The actor.
             key: ActorKey,
             /// Its new epoch.
@@ -115,12 +117,12 @@ events! {
             aborted: Vec<InspectionNo>,
         },
         /// A cluster version was activated: its rules apply, and its commands are accepted.
-        5 => VersionActivated as "version_activated" about [] {
+        5 => VersionActivated as "version_activated" about [] shows Whole {
             /// The version.
             version: u32,
         },
         /// A node id was bound to a data directory, or the address of the node changed.
-        40 => NodeEnrolled as "node_enrolled" about [] {
+        40 => NodeEnrolled as "node_enrolled" about [] shows Whole {
             /// The node.
             node: NodeId,
             /// The id of the node's data directory.
@@ -129,7 +131,7 @@ events! {
             address: String,
         },
         /// A node joined as a standby, or an existing member became a standby.
-        170 => StandbyEnrolled as "standby_enrolled" about [] {
+        170 => StandbyEnrolled as "standby_enrolled" about [] shows Whole {
             /// The node.
             node: NodeId,
             /// The id of the node's data directory.
@@ -138,22 +140,22 @@ events! {
             address: String,
         },
         /// A node was drained: its actors move to other nodes, and it gets no new ones.
-        41 => NodeDrained as "node_drained" about [] {
+        41 => NodeDrained as "node_drained" about [] shows Whole {
             /// The node.
             node: NodeId,
         },
         /// A drained node may run actors again.
-        42 => NodeUndrained as "node_undrained" about [] {
+        42 => NodeUndrained as "node_undrained" about [] shows Whole {
             /// The node.
             node: NodeId,
         },
         /// A node was permanently removed from the cluster.
-        43 => NodeRemoved as "node_removed" about [] {
+        43 => NodeRemoved as "node_removed" about [] shows Whole {
             /// The node.
             node: NodeId,
         },
         /// A new cluster was restored from a backup. Its membership starts empty.
-        44 => Restored as "restored" about [] {
+        44 => Restored as "restored" about [] shows Whole {
             /// The new cluster.
             cluster: ClusterId,
             /// The cluster that was backed up.
@@ -164,21 +166,21 @@ events! {
             root: Digest,
         },
         /// The zone of a node was set.
-        79 => NodeZoneSet as "node_zone_set" about [] {
+        79 => NodeZoneSet as "node_zone_set" about [] shows Whole {
             /// The node.
             node: NodeId,
             /// The zone name; empty if unset.
             zone: String,
         },
         /// The installation that `portcullis setup` shares between machines was replaced.
-        190 => InstallationStored as "installation_stored" about [] personal [record] {
+        190 => InstallationStored as "installation_stored" about [] personal [record] shows Withheld {
             /// Its new version, counted from 1.
             version: u64,
             /// The commitment to its content.
             record: Digest,
         },
         /// A member asked for a certificate.
-        191 => CertificateRequested as "certificate_requested" about [] {
+        191 => CertificateRequested as "certificate_requested" about [] shows Withheld {
             /// The member.
             node: NodeId,
             /// The key to certify, as a DER `SubjectPublicKeyInfo`.
@@ -188,22 +190,22 @@ events! {
 
     Lane {
         /// A lane was defined or changed.
-        10 => LaneDefined as "lane_defined" about [spec] {
+        10 => LaneDefined as "lane_defined" about [spec] shows Whole {
             /// The lane's configuration.
             spec: LaneSpec,
         },
         /// A lane was opened.
-        11 => LaneOpened as "lane_opened" about [lane] {
+        11 => LaneOpened as "lane_opened" about [lane] shows Whole {
             /// The lane.
             lane: LaneId,
         },
         /// A lane was closed.
-        12 => LaneClosed as "lane_closed" about [lane] {
+        12 => LaneClosed as "lane_closed" about [lane] shows Whole {
             /// The lane.
             lane: LaneId,
         },
         /// A lane was opened or closed with a reason.
-        69 => LaneSwitched as { if *open { "lane_opened" } else { "lane_closed" } } about [lane] {
+        69 => LaneSwitched as { if *open { "lane_opened" } else { "lane_closed" } } about [lane] shows Whole {
             /// The lane.
             lane: LaneId,
             /// Whether the lane now accepts containers.
@@ -212,12 +214,12 @@ events! {
             reason: String,
         },
         /// A lane and its devices were removed.
-        62 => LaneRemoved as "lane_removed" about [lane] {
+        62 => LaneRemoved as "lane_removed" about [lane] shows Whole {
             /// The lane.
             lane: LaneId,
         },
         /// A measuring device was made optional or due, or its waiver was proposed, confirmed or ended.
-        122 => DeviceDutyChanged as "device_duty_changed" about [lane] {
+        122 => DeviceDutyChanged as "device_duty_changed" about [lane] shows Withheld {
             /// The device's lane.
             lane: LaneId,
             /// An installed scanner, or a sensor of a live lane.
@@ -228,19 +230,19 @@ events! {
             reason: String,
         },
         /// A lane's weekly hours were set, or a closure or an opening was planned or cancelled.
-        210 => LaneCalendarChanged as "lane_calendar_changed" about [lane] {
+        210 => LaneCalendarChanged as "lane_calendar_changed" about [lane] shows Whole {
             /// The lane.
             lane: LaneId,
             /// The change.
             change: CalendarChange,
         },
         /// The leader recorded the offsets of the port's time zone, for the lanes' weekly hours.
-        211 => UtcOffsetsSet as "utc_offsets_set" about [] {
+        211 => UtcOffsetsSet as "utc_offsets_set" about [] shows Whole {
             /// The offsets.
             offsets: UtcOffsets,
         },
         /// A terminal's service standard was set.
-        212 => ServiceStandardSet as "service_standard_set" about [] {
+        212 => ServiceStandardSet as "service_standard_set" about [] shows Whole {
             /// The terminal.
             terminal: TerminalId,
             /// The longest wait for a lane that it accepts, in milliseconds.
@@ -250,31 +252,31 @@ events! {
 
     Policy {
         /// A policy was stored.
-        13 => PolicyAdded as "policy_added" about [] {
+        13 => PolicyAdded as "policy_added" about [] shows { Disclosure::of_policy(policy) } {
             /// The full policy.
             policy: Arc<Policy>,
         },
         /// A trained model was stored. Its bytes are outside the log, because they do not fit into a leaf.
-        16 => ModelAdded as "model_added" about [] {
+        16 => ModelAdded as "model_added" about [] shows Whole {
             /// The digest by which policies refer to the model.
             model: Digest,
             /// The size in bytes.
             size: u64,
         },
         /// A stored policy was activated.
-        14 => PolicyActivated as "policy_activated" about [] {
+        14 => PolicyActivated as "policy_activated" about [] shows Whole {
             /// The policy's digest.
             policy: Digest,
         },
         /// A policy was activated, and stored if it was new.
-        15 => PolicyAdopted as "policy_adopted" about [] {
+        15 => PolicyAdopted as "policy_adopted" about [] shows { Disclosure::of_policy(policy) } {
             /// The full policy.
             policy: Arc<Policy>,
             /// The stated reason; may be empty.
             reason: String,
         },
         /// A clerk chose what some headers of container lists mean.
-        119 => ColumnsRemembered as "columns_remembered" about [] {
+        119 => ColumnsRemembered as "columns_remembered" about [] shows Withheld {
             /// Each header's digest with its meaning, or with none if it is recognised automatically again.
             choices: Vec<(Digest, Option<String>)>,
         },
@@ -282,7 +284,7 @@ events! {
 
     Visit {
         /// A container was announced.
-        20 => Announced as "announced" about [inspection, announcement] personal [announcement] {
+        20 => Announced as "announced" about [inspection, announcement] personal [announcement] shows Whole {
             /// The newly opened inspection.
             inspection: InspectionNo,
             /// The announcement, with personal fields sealed.
@@ -291,7 +293,9 @@ events! {
             findings: Vec<Finding>,
         },
         /// A container with an open inspection was announced again, with new findings.
-        21 => AnnouncedAgain as "announced_again" about [inspection, equipment] {
+        21 => AnnouncedAgain as "announced_again"
+            about [inspection, equipment] shows { Disclosure::of_findings(findings) }
+        {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
@@ -300,7 +304,7 @@ events! {
             findings: Vec<Finding>,
         },
         /// The announcement of an open inspection was amended.
-        32 => Amended as "amended" about [inspection, equipment] personal [declaration] {
+        32 => Amended as "amended" about [inspection, equipment] personal [declaration] shows Whole {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
@@ -319,7 +323,7 @@ events! {
         },
         /// A released container was announced again with different goods, which puts it under review. The original
         /// announcement remains in effect.
-        34 => Disputed as "disputed" about [inspection, equipment] {
+        34 => Disputed as "disputed" about [inspection, equipment] shows { Disclosure::of_findings(findings) } {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
@@ -328,7 +332,7 @@ events! {
             findings: Vec<Finding>,
         },
         /// An announcement was withdrawn because the container will not arrive.
-        33 => Withdrawn as "withdrawn" about [inspection, equipment] {
+        33 => Withdrawn as "withdrawn" about [inspection, equipment] erasable [reason] shows Whole {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
@@ -337,14 +341,14 @@ events! {
             reason: String,
         },
         /// A container left the port.
-        31 => Departed as "departed" about [inspection, equipment] {
+        31 => Departed as "departed" about [inspection, equipment] shows Whole {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
             equipment: EquipmentId,
         },
         /// A container left through a gate without clearance.
-        35 => LeftUnreleased as "left_unreleased" about [inspection, equipment] {
+        35 => LeftUnreleased as "left_unreleased" about [inspection, equipment] shows Whole {
             /// Its inspection, which stays open; none if it was never announced.
             inspection: Option<InspectionNo>,
             /// The container.
@@ -353,9 +357,9 @@ events! {
             gate & facts: String,
         },
         /// The original of a document was stored.
-        114 => DocumentStored as "document_stored" about [] personal [document] (document: StoredDocument),
+        114 => DocumentStored as "document_stored" about [] personal [document] shows Whole (document: StoredDocument),
         /// Cargo that names a bill instead of a container was stored, revised or cancelled.
-        168 => BillCargoRecorded as "bill_cargo_recorded" about [] personal [cargo] {
+        168 => BillCargoRecorded as "bill_cargo_recorded" about [] personal [cargo] shows Withheld {
             /// The bill.
             bill: BillNo,
             /// The cargo, with personal fields sealed; none if it was cancelled.
@@ -367,7 +371,9 @@ events! {
 
     Movement {
         /// A container arrived or was rebooked on another vessel call, or its routing was updated.
-        140 => Moved as { if arrived.is_some() { "arrived" } else { "routing_changed" } } about [inspection, equipment] {
+        140 => Moved as { if arrived.is_some() { "arrived" } else { "routing_changed" } }
+            about [inspection, equipment] shows Whole
+        {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
@@ -385,7 +391,7 @@ events! {
             released: bool,
         },
         /// An officer issued a permit to move.
-        141 => MovePermitted as "move_permitted" about [inspection, equipment] {
+        141 => MovePermitted as "move_permitted" about [inspection, equipment] erasable [reason] shows PublicFields {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
@@ -400,7 +406,9 @@ events! {
             reason: String,
         },
         /// An officer cancelled a permit to move.
-        142 => PermitCancelled as "permit_cancelled" about [inspection, equipment] {
+        142 => PermitCancelled as "permit_cancelled"
+            about [inspection, equipment] erasable [reason] shows PublicFields
+        {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
@@ -409,7 +417,7 @@ events! {
             reason: String,
         },
         /// A container left its terminal under a permit to move.
-        143 => MoveStarted as "move_started" about [inspection, equipment] {
+        143 => MoveStarted as "move_started" about [inspection, equipment] shows Whole {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
@@ -419,7 +427,7 @@ events! {
         },
         /// A gate reported who collected a container. The entry for the exit follows, unless the exit was already
         /// reported.
-        144 => Collected as "collected" about [inspection, equipment] personal [collector] {
+        144 => Collected as "collected" about [inspection, equipment] personal [collector] shows PublicFields {
             /// The inspection, open or just closed. `None` if the container has no inspection at the gate's terminal.
             inspection: Option<InspectionNo>,
             /// The container.
@@ -428,7 +436,7 @@ events! {
             collector: Arc<Collector>,
         },
         /// An officer ordered a nuclear quadrupole resonance (NQR) check, or reported the result for one package.
-        152 => NqrReported as "nqr_reported" about [inspection, equipment] {
+        152 => NqrReported as "nqr_reported" about [inspection, equipment] shows Clearance {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
@@ -437,7 +445,7 @@ events! {
             status: NqrStatus,
         },
         /// An officer measured the container's air.
-        200 => AirMeasured as "air_measured" about [inspection, equipment] {
+        200 => AirMeasured as "air_measured" about [inspection, equipment] shows Withheld {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
@@ -446,7 +454,7 @@ events! {
             check: Arc<AirCheck>,
         },
         /// A visit ended without a reported departure.
-        145 => VisitClosed as "visit_closed" about [inspection, equipment] {
+        145 => VisitClosed as "visit_closed" about [inspection, equipment] erasable [closure] shows PublicFields {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
@@ -457,7 +465,7 @@ events! {
             cleared: bool,
         },
         /// An officer retracted an exit that was recorded by mistake. The entries that open a new visit follow.
-        246 => ExitRetracted as "exit_retracted" about [inspection, equipment] {
+        246 => ExitRetracted as "exit_retracted" about [inspection, equipment] erasable [reason] shows Whole {
             /// The inspection that the exit ended. It stays closed.
             inspection: InspectionNo,
             /// The container.
@@ -466,7 +474,7 @@ events! {
             reason: String,
         },
         /// The visit after a retracted exit took over the earlier visit's selection. This releases nothing.
-        247 => SelectionCarriedOver as "selection_carried_over" about [inspection, equipment] {
+        247 => SelectionCarriedOver as "selection_carried_over" about [inspection, equipment] shows Withheld {
             /// The new inspection.
             inspection: InspectionNo,
             /// The container.
@@ -484,14 +492,14 @@ events! {
 
     Stop {
         /// An agency placed a hold on a container or a bill. An entry follows for each open inspection that it stops.
-        146 => StopPlaced as "agency_hold_placed" about [key] personal [note] {
+        146 => StopPlaced as "agency_hold_placed" about [key] personal [note] shows Withheld {
             /// Its target and agency.
             key: StopKey,
             /// The commitment to the reason.
             note: Digest,
         },
         /// A member of an agency requested that its hold be lifted.
-        147 => StopLiftRequested as "agency_hold_lift_requested" about [key] {
+        147 => StopLiftRequested as "agency_hold_lift_requested" about [key] erasable [reason] shows Withheld {
             /// Its target and agency.
             key: StopKey,
             /// The stated reason.
@@ -500,7 +508,7 @@ events! {
             ends: Timestamp,
         },
         /// A second person agreed, and the hold was lifted.
-        148 => StopLifted as "agency_hold_lifted" about [key] {
+        148 => StopLifted as "agency_hold_lifted" about [key] erasable [reason] shows Withheld {
             /// Its target and agency.
             key: StopKey,
             /// The requester.
@@ -509,7 +517,7 @@ events! {
             reason: String,
         },
         /// An agency's hold stops a container.
-        149 => StopApplied as "agency_hold_applied" about [inspection, equipment] {
+        149 => StopApplied as "agency_hold_applied" about [inspection, equipment] shows Clearance {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
@@ -518,7 +526,7 @@ events! {
             stop: Arc<Stop>,
         },
         /// An agency's hold no longer stops a container.
-        150 => StopRemoved as "agency_hold_removed" about [inspection, equipment] {
+        150 => StopRemoved as "agency_hold_removed" about [inspection, equipment] shows Clearance {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
@@ -529,7 +537,7 @@ events! {
             released: bool,
         },
         /// A container was stopped because of a find or seizure in another container on the same bill of lading.
-        151 => RelatedFindNoted as "related_find" about [inspection, equipment] {
+        151 => RelatedFindNoted as "related_find" about [inspection, equipment] shows Clearance {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
@@ -543,7 +551,7 @@ events! {
 
     Scan {
         /// The manifest was assessed.
-        22 => Profiled as "profiled" about [inspection] {
+        22 => Profiled as "profiled" about [inspection] shows Whole {
             /// The inspection.
             inspection: InspectionNo,
             /// The evidence derived from the manifest.
@@ -552,12 +560,12 @@ events! {
             queued: bool,
         },
         /// A container became due and was queued for a lane.
-        23 => Enqueued as "enqueued" about [inspection] {
+        23 => Enqueued as "enqueued" about [inspection] shows Whole {
             /// The inspection.
             inspection: InspectionNo,
         },
         /// A container was called up: told to drive to a lane.
-        24 => Assigned as "assigned" about [inspection, lane] {
+        24 => Assigned as "assigned" about [inspection, lane] shows Whole {
             /// The inspection.
             inspection: InspectionNo,
             /// The lane.
@@ -566,7 +574,7 @@ events! {
             claimed: bool,
         },
         /// Scanning started.
-        25 => PassStarted as "pass_started" about [inspection, lane] {
+        25 => PassStarted as "pass_started" about [inspection, lane] shows Whole {
             /// The inspection.
             inspection: InspectionNo,
             /// The lane.
@@ -575,7 +583,7 @@ events! {
             pass: PassNo,
         },
         /// Evidence of a pass was recorded.
-        26 => EvidenceRecorded as "evidence_recorded" about [inspection] {
+        26 => EvidenceRecorded as "evidence_recorded" about [inspection] shows Whole {
             /// The inspection.
             inspection: InspectionNo,
             /// The pass.
@@ -588,7 +596,7 @@ events! {
             completes_pass: bool,
         },
         /// A call-up or pass was aborted.
-        27 => Aborted as "aborted" about [inspection, lane] {
+        27 => Aborted as "aborted" about [inspection, lane] shows Whole {
             /// The inspection.
             inspection: InspectionNo,
             /// The lane.
@@ -597,7 +605,7 @@ events! {
             cause: AbortCause,
         },
         /// A rescan was granted before the conclusion.
-        70 => SecondLookGranted as "second_look_granted" about [inspection, equipment] {
+        70 => SecondLookGranted as "second_look_granted" about [inspection, equipment] shows Whole {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
@@ -610,7 +618,7 @@ events! {
             ends: Timestamp,
         },
         /// The engine committed its verdict on an inspection.
-        28 => Concluded as "concluded" about [inspection, equipment] {
+        28 => Concluded as "concluded" about [inspection, equipment] shows Whole {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
@@ -624,7 +632,7 @@ events! {
         },
         /// A container was scanned on an observe-only lane. The verdict is a proposal, which neither releases nor holds
         /// the container.
-        95 => Observed as "observed" about [inspection, equipment] {
+        95 => Observed as "observed" about [inspection, equipment] shows PublicFields {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
@@ -638,7 +646,7 @@ events! {
         },
         /// Evidence arrived after the conclusion. A released container that is still in the port goes back under
         /// review.
-        29 => EvidenceAfterConclusion as "evidence_after_conclusion" about [inspection] {
+        29 => EvidenceAfterConclusion as "evidence_after_conclusion" about [inspection] shows Whole {
             /// The inspection.
             inspection: InspectionNo,
             /// The late evidence.
@@ -650,12 +658,12 @@ events! {
 
     Scanner {
         /// An installed scanner was registered or changed.
-        153 => ScannerDefined as "scanner_defined" about [] {
+        153 => ScannerDefined as "scanner_defined" about [] shows Whole {
             /// The scanner's configuration.
             spec: ScannerSpec,
         },
         /// An installed scanner was registered or changed, together with its lane and sensors.
-        201 => ScannerInstalled as "scanner_installed" about [lane] {
+        201 => ScannerInstalled as "scanner_installed" about [lane] shows Whole {
             /// Its definition.
             spec: ScannerSpec,
             /// Its lane. If that does not exist yet, the next entry defines it.
@@ -666,12 +674,12 @@ events! {
             timing: PassTiming,
         },
         /// An installed scanner was removed.
-        154 => ScannerRemoved as "scanner_removed" about [] {
+        154 => ScannerRemoved as "scanner_removed" about [] shows Whole {
             /// The scanner.
             scanner: DeviceId,
         },
         /// A scanner's record was stored for one of its containers, and waits for its lane to interpret it.
-        215 => RecordReceived as "record_received" about [inspection, equipment] personal [scan] {
+        215 => RecordReceived as "record_received" about [inspection, equipment] personal [scan] shows Withheld {
             /// The inspection, open or closed.
             inspection: InspectionNo,
             /// The container.
@@ -684,7 +692,7 @@ events! {
             same_plate: Vec<Digest>,
         },
         /// A scan was recorded, revised, or analysed again against new documents.
-        155 => ScanRecorded as "scan_recorded" about [inspection, equipment] personal [scan] {
+        155 => ScanRecorded as "scan_recorded" about [inspection, equipment] personal [scan] shows Clearance {
             /// The inspection, open or closed.
             inspection: InspectionNo,
             /// The container.
@@ -697,14 +705,14 @@ events! {
             result: ScanResult,
         },
         /// A lane aligned its devices' records with its trucks.
-        123 => RecordsAligned as "records_aligned" about [lane] {
+        123 => RecordsAligned as "records_aligned" about [lane] shows Withheld {
             /// The lane.
             lane: LaneId,
             /// What has changed since its previous alignment.
             alignment: Arc<LaneAlignment>,
         },
         /// A scan turned out to show another container.
-        156 => ScanDetached as "scan_detached" about [inspection, equipment] {
+        156 => ScanDetached as "scan_detached" about [inspection, equipment] shows Clearance {
             /// The inspection, open or closed.
             inspection: InspectionNo,
             /// The container.
@@ -720,7 +728,7 @@ events! {
 
     LaneWork {
         /// The scheduler recommended a lane that does not use call-ups, or withdrew that advice.
-        202 => LaneAdvised as "lane_advised" about [inspection, equipment, lane] {
+        202 => LaneAdvised as "lane_advised" about [inspection, equipment, lane] shows Whole {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
@@ -729,7 +737,7 @@ events! {
             lane: Option<LaneId>,
         },
         /// The leader published, moved or withdrew a container's call-up window.
-        213 => CallUpWindowSet as "call_up_window_set" about [inspection, equipment] {
+        213 => CallUpWindowSet as "call_up_window_set" about [inspection, equipment] shows Whole {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
@@ -738,7 +746,7 @@ events! {
             window: Option<CallUpWindow>,
         },
         /// An officer, or the cluster after a change of the load, ordered a rescan for an already concluded inspection.
-        203 => RescanOrdered as "rescan_ordered" about [inspection, equipment] {
+        203 => RescanOrdered as "rescan_ordered" about [inspection, equipment] erasable [reason] shows Clearance {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
@@ -747,7 +755,7 @@ events! {
             reason: String,
         },
         /// Late records or an ordered rescan completed the evidence of an already concluded inspection.
-        204 => EvidenceCompleted as "evidence_completed" about [inspection, equipment] {
+        204 => EvidenceCompleted as "evidence_completed" about [inspection, equipment] shows Clearance {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
@@ -762,7 +770,7 @@ events! {
             released: bool,
         },
         /// A released container was seen on a lane and waits for that lane's devices, or they have now all measured it.
-        128 => ChecksChanged as "checks_changed" about [inspection, equipment] {
+        128 => ChecksChanged as "checks_changed" about [inspection, equipment] shows Clearance {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
@@ -774,7 +782,7 @@ events! {
 
     Ruling {
         /// An officer ruled on a case.
-        30 => Adjudicated as "adjudicated" about [inspection, equipment] {
+        30 => Adjudicated as "adjudicated" about [inspection, equipment] erasable [reason] shows Whole {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
@@ -785,7 +793,7 @@ events! {
             reason: String,
         },
         /// An officer reserved a case. Ending a reservation is recorded as a reservation that expires immediately.
-        36 => Reserved as "reserved" about [inspection, equipment] {
+        36 => Reserved as "reserved" about [inspection, equipment] shows Whole {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
@@ -794,7 +802,7 @@ events! {
             ends: Timestamp,
         },
         /// The first of two officers has ruled. The ruling is hidden from the second.
-        37 => RulingSealed as "ruling_sealed" about [inspection, equipment] {
+        37 => RulingSealed as "ruling_sealed" about [inspection, equipment] shows Whole {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
@@ -805,7 +813,7 @@ events! {
             ends: Timestamp,
         },
         /// The second officer disagreed with the first, so a third officer decides.
-        38 => RulingsDiffer as "rulings_differ" about [inspection, equipment] {
+        38 => RulingsDiffer as "rulings_differ" about [inspection, equipment] erasable [first, reason] shows Whole {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
@@ -820,7 +828,7 @@ events! {
             ends: Timestamp,
         },
         /// A ruling that needs four-eyes approval took effect: with two officers, or in an emergency with one.
-        39 => Ruled as "ruled" about [inspection, equipment] {
+        39 => Ruled as "ruled" about [inspection, equipment] erasable [first, reason] shows Whole {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
@@ -833,7 +841,7 @@ events! {
             first: Option<FirstRuling>,
         },
         /// A seized container may leave the port.
-        77 => RemovalAuthorized as "removal_authorized" about [inspection, equipment] {
+        77 => RemovalAuthorized as "removal_authorized" about [inspection, equipment] erasable [reason] shows Whole {
             /// Its inspection.
             inspection: InspectionNo,
             /// The container.
@@ -846,12 +854,12 @@ events! {
     Alarm {
         /// A drift chart reached its limit. This entry follows the conclusion that raised the alarm, and has the same
         /// command number.
-        50 => DriftAlarmed as "drift_alarmed" about [alarm] {
+        50 => DriftAlarmed as "drift_alarmed" about [alarm] shows Whole {
             /// The chart and its observations.
             alarm: DriftAlarm,
         },
         /// A drift chart was reset, which clears its alarm.
-        51 => ChartReset as "chart_reset" about [lane] {
+        51 => ChartReset as "chart_reset" about [lane] shows Whole {
             /// The chart.
             chart: ChartKey,
             /// The device's lane, if the chart monitors a device.
@@ -860,26 +868,28 @@ events! {
             reason: String,
         },
         /// An alarm was raised for a condition that cannot be derived from the log.
-        52 => AlarmRaised as "alarm_raised" about [alarm] {
+        52 => AlarmRaised as "alarm_raised" about [alarm] shows { Disclosure::of_alarm(alarm) } {
             /// The alarm.
             alarm: AlarmKey,
             /// A human-readable description.
             detail & facts: String,
         },
         /// The cause of an alarm is gone.
-        53 => AlarmCleared as "alarm_cleared" about [alarm] {
+        53 => AlarmCleared as "alarm_cleared" about [alarm] shows Whole {
             /// The alarm.
             alarm: AlarmKey,
         },
         /// An alarm was acknowledged.
-        54 => AlarmAcknowledged as "alarm_acknowledged" about [alarm] {
+        54 => AlarmAcknowledged as "alarm_acknowledged"
+            about [alarm] erasable [reason] shows { Disclosure::of_alarm(alarm) }
+        {
             /// The alarm.
             alarm: AlarmKey,
             /// The result of the investigation.
             reason: String,
         },
         /// An alarm was shelved: it is hidden until a given time.
-        55 => AlarmShelved as "alarm_shelved" about [alarm] {
+        55 => AlarmShelved as "alarm_shelved" about [alarm] erasable [reason] shows { Disclosure::of_alarm(alarm) } {
             /// The alarm.
             alarm: AlarmKey,
             /// When the alarm becomes visible again.
@@ -888,14 +898,14 @@ events! {
             reason: String,
         },
         /// The e-mail settings were changed.
-        124 => MailConfigured as "mail_configured" about [] personal [settings] {
+        124 => MailConfigured as "mail_configured" about [] personal [settings] shows Withheld {
             /// The commitment to the settings, or `None` to turn e-mail off.
             settings: Option<Digest>,
             /// The id of each address in the settings.
             recipients: Vec<u64>,
         },
         /// The mail server accepted messages about urgent alarms.
-        125 => MailSent as "mail_sent" about [] {
+        125 => MailSent as "mail_sent" about [] shows Withheld {
             /// The ids of the recipients.
             recipients: Vec<u64>,
             /// Their new cursor: the number of alarms of each kind since e-mail was turned on.
@@ -905,14 +915,14 @@ events! {
 
     Retention {
         /// The retention rules for raw readings were set.
-        60 => RetentionSet as "retention_set" about [] {
+        60 => RetentionSet as "retention_set" about [] shows Whole {
             /// The complete new set of rules.
             rules: Retention,
             /// The stated reason.
             reason: String,
         },
         /// The raw readings of closed inspections were deleted from the nodes' disks.
-        61 => ReadingsDeleted as "readings_deleted" about [inspections] {
+        61 => ReadingsDeleted as "readings_deleted" about [inspections] shows Whole {
             /// The final outcome of those inspections.
             fate: Fate,
             /// The rule that triggered the deletion.
@@ -925,7 +935,7 @@ events! {
             archived: bool,
         },
         /// The number of copies of raw readings was set.
-        78 => CopiesSet as "copies_set" about [] {
+        78 => CopiesSet as "copies_set" about [] shows Whole {
             /// The number of nodes that store each reading.
             copies: u8,
             /// The stated reason.
@@ -935,21 +945,21 @@ events! {
 
     Access {
         /// A role was granted.
-        63 => RoleGranted as "role_granted" about [] {
+        63 => RoleGranted as "role_granted" about [] shows Whole {
             /// The grantee, role and scope.
             grant: Grant,
             /// The stated reason.
             reason: String,
         },
         /// A role was revoked.
-        64 => RoleRevoked as "role_revoked" about [] {
+        64 => RoleRevoked as "role_revoked" about [] shows Whole {
             /// The grantee, role and scope. Without a terminal, the role is revoked everywhere.
             grant: Grant,
             /// The stated reason.
             reason: String,
         },
         /// A single-use login link was created.
-        65 => LoginLinkMade as "login_link_made" about [] {
+        65 => LoginLinkMade as "login_link_made" about [] shows Whole {
             /// Digest of the link's secret.
             link: Digest,
             /// The person.
@@ -960,7 +970,7 @@ events! {
             reason: String,
         },
         /// A person logged in.
-        66 => SessionBegan as "session_began" about [] {
+        66 => SessionBegan as "session_began" about [] shows Whole {
             /// Digest of the session's secret.
             session: Digest,
             /// The person.
@@ -973,12 +983,12 @@ events! {
             idle_ms: u64,
         },
         /// A session was used. Not every use is logged.
-        67 => SessionUsed as "session_used" about [] {
+        67 => SessionUsed as "session_used" about [] shows Whole {
             /// Digest of its secret.
             session: Digest,
         },
         /// A person was logged out.
-        68 => SessionsEnded as "sessions_ended" about [] {
+        68 => SessionsEnded as "sessions_ended" about [] shows Whole {
             /// The person.
             name: Name,
             /// The session to end, or `None` for all of the person's sessions.
@@ -987,14 +997,14 @@ events! {
             reason: String,
         },
         /// A local account was changed or used.
-        220 => UserChanged as "user_changed" about [] personal [change] {
+        220 => UserChanged as "user_changed" about [] personal [change] shows Whole {
             /// Its owner.
             name: Name,
             /// The change.
             change: UserChange,
         },
         /// An account at the identity provider was bound to a person, or unbound.
-        76 => AccountBound as "account_bound" about [] {
+        76 => AccountBound as "account_bound" about [] shows Whole {
             /// The person.
             name: Name,
             /// The account's id; none if it was unbound.
@@ -1006,14 +1016,14 @@ events! {
 
     Job {
         /// A job was requested, cancelled or reported on, or the backup schedule changed.
-        235 => JobChanged as "job_changed" about [] personal [change] {
+        235 => JobChanged as "job_changed" about [] personal [change] shows Withheld {
             /// The change.
             change: JobChange,
         },
     }
     Drill {
         /// A fault-injection drill began.
-        71 => DrillBegan as "drill_began" about [] {
+        71 => DrillBegan as "drill_began" about [] shows Whole {
             /// The drill's name.
             name: String,
             /// The text of the drill's plan file.
@@ -1024,7 +1034,7 @@ events! {
             approved_by: Option<Principal>,
         },
         /// A drill ended.
-        72 => DrillEnded as "drill_ended" about [] {
+        72 => DrillEnded as "drill_ended" about [] shows Whole {
             /// The drill's name.
             name: String,
             /// The result.
@@ -1033,12 +1043,12 @@ events! {
             reason: String,
         },
         /// A probe write of a drill, which checks that acknowledged writes survive.
-        73 => DrillMarked as "drill_marked" about [] {
+        73 => DrillMarked as "drill_marked" about [] shows Whole {
             /// Its number within the drill.
             mark: u64,
         },
         /// A person approved a single run of a drill, to be started by someone else.
-        74 => DrillApproved as "drill_approved" about [] {
+        74 => DrillApproved as "drill_approved" about [] shows Whole {
             /// The drill's name.
             name: String,
             /// The digest of the approved plan.
@@ -1047,7 +1057,7 @@ events! {
             ends: Timestamp,
         },
         /// The approval rule for drills was set.
-        75 => DrillRulesSet as "drill_rules_set" about [] {
+        75 => DrillRulesSet as "drill_rules_set" about [] shows Whole {
             /// Whether drills need a second person's approval.
             second_person: bool,
             /// The stated reason.
@@ -1057,7 +1067,7 @@ events! {
 
     LogKey {
         /// A new checkpoint signing key was published.
-        132 => LogKeySet as "log_key_set" about [] personal [secret] {
+        132 => LogKeySet as "log_key_set" about [] personal [secret] shows Whole {
             /// The Ed25519 public key.
             public: [u8; 32],
             /// The commitment to the record that has the secret key.
@@ -1066,7 +1076,7 @@ events! {
             endorsement: Option<[u8; 64]>,
         },
         /// The checkpoint signing key was marked for replacement.
-        133 => LogKeyRetired as "log_key_retired" about [] {
+        133 => LogKeyRetired as "log_key_retired" about [] shows Whole {
             /// Whether the key was lost, in which case it does not have to sign its successor.
             lost: bool,
             /// The stated reason.
@@ -1077,7 +1087,9 @@ events! {
     Targeting {
         /// A container's controls (document check, scan or examination) were determined or updated, either
         /// automatically or by an officer's referral.
-        80 => Selected as "selected" about [inspection, equipment] personal [selection, hold] {
+        80 => Selected as "selected"
+            about [inspection, equipment] personal [selection, hold] erasable [reason] shows PublicFields
+        {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
@@ -1094,38 +1106,41 @@ events! {
             reason: String,
         },
         /// A targeting rule was added.
-        81 => RuleAdded as "rule_added" about [] personal [spec] {
+        81 => RuleAdded as "rule_added" about [] personal [spec] shows Withheld {
             /// Its number.
             rule: RuleNo,
             /// The rule.
             spec: Arc<RuleSpec>,
         },
         /// A targeting rule was retired.
-        82 => RuleRetired as "rule_retired" about [] {
+        82 => RuleRetired as "rule_retired" about [] erasable [reason] shows Withheld {
             /// The rule.
             rule: RuleNo,
             /// The stated reason.
             reason: String,
         },
         /// A version of a watch list was imported.
-        83 => ListImported as "list_imported" about [] personal [list] {
+        83 => ListImported as "list_imported" about [] personal [list] shows Withheld {
             /// The version.
             list: ListVersion,
         },
         /// A watch list was removed.
-        84 => ListRemoved as "list_removed" about [] {
+        84 => ListRemoved as "list_removed" about [] erasable [reason] shows Withheld {
             /// The list.
             name: ListName,
             /// The stated reason.
             reason: String,
         },
         /// A list ordered scans. Each container's selection refers to this entry.
-        115 => ScansOrdered as "scans_ordered" about [] {
+        115 => ScansOrdered as "scans_ordered" about [] shows Withheld {
             /// The containers.
             containers: Vec<EquipmentId>,
         },
         /// A container was put on hold.
-        85 => HoldPlaced as "hold_placed" about [inspection, equipment] personal [note] {
+        85 => HoldPlaced as "hold_placed"
+            about [inspection, equipment] personal [note]
+            shows { if inspection.is_some() { PublicFields } else { Withheld } }
+        {
             /// Its inspection; none if it is not announced.
             inspection: Option<InspectionNo>,
             /// The container.
@@ -1134,7 +1149,7 @@ events! {
             note: Digest,
         },
         /// An officer requested an action that needs four-eyes approval.
-        86 => ApprovalRequested as "approval_requested" about [inspection, equipment] {
+        86 => ApprovalRequested as "approval_requested" about [inspection, equipment] erasable [reason] shows Withheld {
             /// The inspection; none if the container is not announced.
             inspection: Option<InspectionNo>,
             /// The container.
@@ -1147,7 +1162,7 @@ events! {
             ends: Timestamp,
         },
         /// A second officer approved an action, and it was carried out.
-        87 => Approved as "approved" about [inspection, equipment] {
+        87 => Approved as "approved" about [inspection, equipment] erasable [reason] shows Clearance {
             /// The inspection; none if the container is not announced.
             inspection: Option<InspectionNo>,
             /// The container.
@@ -1162,14 +1177,14 @@ events! {
             stage: Option<Stage>,
         },
         /// An officer proposed, confirmed or ended a scan waiver.
-        205 => ScanWaiverChanged as "scan_waiver_changed" about [] {
+        205 => ScanWaiverChanged as "scan_waiver_changed" about [] erasable [reason] shows Withheld {
             /// The action.
             change: WaiverChange,
             /// The officer's reason.
             reason: String,
         },
         /// A waiver released a container that waited only for its scan.
-        206 => ScanWaived as "scan_waived" about [inspection, equipment] {
+        206 => ScanWaived as "scan_waived" about [inspection, equipment] erasable [waived] shows Clearance {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
@@ -1178,7 +1193,7 @@ events! {
             waived: Arc<WaivedScan>,
         },
         /// A container that a waiver had released needs its scan again.
-        207 => ScanWaiverRevoked as "scan_waiver_revoked" about [inspection, equipment] {
+        207 => ScanWaiverRevoked as "scan_waiver_revoked" about [inspection, equipment] shows Clearance {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
@@ -1189,7 +1204,7 @@ events! {
             stage: Stage,
         },
         /// The key used to select containers at random was published.
-        90 => DrawKeySet as "draw_key_set" about [] personal [secret] {
+        90 => DrawKeySet as "draw_key_set" about [] personal [secret] shows Withheld {
             /// The public key.
             public: PublicKey,
             /// The commitment to the record that has the secret key.
@@ -1199,7 +1214,9 @@ events! {
 
     Examination {
         /// An examination was recorded or corrected.
-        88 => ExaminationRecorded as "examination_recorded" about [inspection, equipment] personal [examination] {
+        88 => ExaminationRecorded as "examination_recorded"
+            about [inspection, equipment] personal [examination] erasable [correction] shows Clearance
+        {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
@@ -1214,7 +1231,7 @@ events! {
             rules: Vec<RuleNo>,
         },
         /// A photo was attached to an examination.
-        89 => PhotoAdded as "photo_added" about [inspection, equipment] personal [photo] {
+        89 => PhotoAdded as "photo_added" about [inspection, equipment] personal [photo] shows Withheld {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
@@ -1226,7 +1243,7 @@ events! {
 
     Casework {
         /// An officer added a note.
-        110 => NoteAdded as "note_added" about [inspection, equipment] personal [text] {
+        110 => NoteAdded as "note_added" about [inspection, equipment] personal [text] shows Withheld {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
@@ -1237,7 +1254,7 @@ events! {
             mark: Option<ImageMark>,
         },
         /// The author of a note retracted it.
-        111 => NoteRetracted as "note_retracted" about [inspection, equipment] {
+        111 => NoteRetracted as "note_retracted" about [inspection, equipment] shows Withheld {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
@@ -1246,7 +1263,7 @@ events! {
             note: EntryNo,
         },
         /// A senior officer reassigned a case.
-        112 => Reassigned as "reassigned" about [inspection, equipment] {
+        112 => Reassigned as "reassigned" about [inspection, equipment] shows Withheld {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
@@ -1257,7 +1274,7 @@ events! {
             ends: Timestamp,
         },
         /// A request for four-eyes approval was rejected, or retracted by its author.
-        186 => RequestRejected as "request_rejected" about [inspection, equipment] {
+        186 => RequestRejected as "request_rejected" about [inspection, equipment] erasable [reason] shows Withheld {
             /// The inspection concerned, if any.
             inspection: Option<InspectionNo>,
             /// The container concerned, if any.
@@ -1270,17 +1287,17 @@ events! {
             reason: String,
         },
         /// The radiation safety instruction was set.
-        113 => SafetyInstructionSet as "safety_instruction_set" about [] {
+        113 => SafetyInstructionSet as "safety_instruction_set" about [] shows Withheld {
             /// The instruction.
             text: String,
         },
         /// It was set whether the office receives manifests.
-        117 => ManifestsSet as "manifests_set" about [] {
+        117 => ManifestsSet as "manifests_set" about [] shows Withheld {
             /// If false, containers do not wait for their goods.
             received: bool,
         },
         /// The office's name was set.
-        118 => OfficeNamed as "office_named" about [] {
+        118 => OfficeNamed as "office_named" about [] shows Withheld {
             /// The name.
             name: String,
         },
@@ -1288,7 +1305,7 @@ events! {
 
     ImageReview {
         /// An image needs an analyst's verdict. This entry's number identifies the review.
-        180 => ImageReviewOpened as "image_review_opened" about [inspection, equipment] {
+        180 => ImageReviewOpened as "image_review_opened" about [inspection, equipment] shows Clearance {
             /// The inspection, open or closed.
             inspection: InspectionNo,
             /// The container.
@@ -1299,14 +1316,14 @@ events! {
             revokes: bool,
         },
         /// An analyst went on duty, or now serves other terminals.
-        181 => DutyStarted as "duty_started" about [] {
+        181 => DutyStarted as "duty_started" about [] shows Withheld {
             /// The analyst.
             analyst: Principal,
             /// The terminals; empty for all.
             terminals: Vec<TerminalId>,
         },
         /// An analyst went off duty.
-        182 => DutyEnded as "duty_ended" about [] {
+        182 => DutyEnded as "duty_ended" about [] shows Withheld {
             /// The analyst.
             analyst: Principal,
             /// The reason for going off duty.
@@ -1315,14 +1332,14 @@ events! {
             returned: Vec<EntryNo>,
         },
         /// A review was assigned to an analyst. The case does not reveal the analyst's name.
-        183 => ImageAllocated as "image_allocated" about [] {
+        183 => ImageAllocated as "image_allocated" about [] shows Withheld {
             /// The review.
             review: EntryNo,
             /// The analyst.
             analyst: Principal,
         },
         /// A person submitted a verdict on an image. This alone changes neither the stage nor the release gate.
-        184 => ImageRead as "image_read" about [inspection, equipment] personal [reading] {
+        184 => ImageRead as "image_read" about [inspection, equipment] personal [reading] shows Withheld {
             /// The inspection, open or closed.
             inspection: InspectionNo,
             /// The container.
@@ -1335,7 +1352,7 @@ events! {
             lot: u32,
         },
         /// A review ended.
-        185 => ImageReviewSettled as "image_review_settled" about [inspection, equipment] {
+        185 => ImageReviewSettled as "image_review_settled" about [inspection, equipment] shows Clearance {
             /// The inspection, open or closed.
             inspection: InspectionNo,
             /// The container.
@@ -1351,14 +1368,14 @@ events! {
 
     Privacy {
         /// Records of the personal data store are erased on every node.
-        91 => PersonalDataErased as "personal_data_erased" about [] {
+        91 => PersonalDataErased as "personal_data_erased" about [] shows Withheld {
             /// The records.
             records: Vec<Record>,
             /// The stated reason; empty if the retention period expired.
             reason: String,
         },
         /// A legal hold on the personal data of an inspection began or ended.
-        92 => LegalHoldSet as "legal_hold_set" about [] {
+        92 => LegalHoldSet as "legal_hold_set" about [] erasable [reason] shows Withheld {
             /// The inspection.
             inspection: InspectionNo,
             /// Whether the data is protected from now on.
@@ -1367,7 +1384,7 @@ events! {
             reason: String,
         },
         /// The retention periods of personal data were set.
-        93 => PrivacyRetentionSet as "privacy_retention_set" about [] {
+        93 => PrivacyRetentionSet as "privacy_retention_set" about [] shows Withheld {
             /// The periods.
             retention: PrivacyRetention,
             /// The stated reason.
@@ -1377,12 +1394,12 @@ events! {
 
     Sharing {
         /// A shared watch list or a sharing partner was changed.
-        126 => SharingChanged as "sharing_changed" about [] personal [change] {
+        126 => SharingChanged as "sharing_changed" about [] personal [change] shows Withheld {
             /// The change.
             change: sharing::Change,
         },
         /// A partner queried a shared watch list.
-        127 => ShareQueried as "share_queried" about [] {
+        127 => ShareQueried as "share_queried" about [] shows Withheld {
             /// The shared list.
             share: ListName,
             /// The partner.
@@ -1395,7 +1412,7 @@ events! {
     Pilot {
         /// The result of the port's existing screening process was recorded for a visit, open or ended. It affects no
         /// decision.
-        240 => ReferenceResultRecorded as "reference_result_recorded" about [inspection, equipment] {
+        240 => ReferenceResultRecorded as "reference_result_recorded" about [inspection, equipment] shows Withheld {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
@@ -1405,7 +1422,7 @@ events! {
         },
         /// A container that was scanned on an observe-only lane came under review, because the lane started to enforce
         /// its verdicts or was removed.
-        241 => ObservationEnded as "observation_ended" about [inspection, equipment] {
+        241 => ObservationEnded as "observation_ended" about [inspection, equipment] shows Clearance {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
@@ -1415,7 +1432,7 @@ events! {
 
     Rollout {
         /// A lane became observe-only, or enforcing.
-        94 => LaneModeSet as "lane_mode_set" about [lane] {
+        94 => LaneModeSet as "lane_mode_set" about [lane] shows Whole {
             /// The lane.
             lane: LaneId,
             /// If true, the lane records and recommends but sends no barrier orders.
@@ -1424,14 +1441,14 @@ events! {
             reason: String,
         },
         /// A policy became a candidate, or got another evaluation.
-        96 => PolicyProposed as "policy_proposed" about [] {
+        96 => PolicyProposed as "policy_proposed" about [] shows Withheld {
             /// The policy.
             policy: Arc<Policy>,
             /// Its evaluation, if any.
             evaluation: Option<Evaluation>,
         },
         /// A person approved a candidate.
-        97 => PolicyApproved as "policy_approved" about [] {
+        97 => PolicyApproved as "policy_approved" about [] shows Withheld {
             /// Its digest.
             policy: Digest,
             /// The approver's description of the checks made.
@@ -1439,7 +1456,7 @@ events! {
         },
         /// A trial of a candidate policy began. In a shadow run its verdicts are only compared with the active
         /// policy's. In a canary run it decides some of the containers.
-        98 => RolloutStarted as "rollout_started" about [] {
+        98 => RolloutStarted as "rollout_started" about [] shows Withheld {
             /// Its digest.
             policy: Digest,
             /// The canary settings, or `None` for a shadow run.
@@ -1448,21 +1465,21 @@ events! {
             reason: String,
         },
         /// A person ended the run, or the ledger ended a canary that assessed no containers.
-        99 => RolloutStopped as "rollout_stopped" about [] {
+        99 => RolloutStopped as "rollout_stopped" about [] shows Withheld {
             /// The candidate.
             policy: Digest,
             /// The stated reason.
             reason: String,
         },
         /// The shadow policy judged containers that were already concluded.
-        100 => ShadowCompared as "shadow_compared" about [] {
+        100 => ShadowCompared as "shadow_compared" about [] shows Withheld {
             /// The candidate.
             policy: Digest,
             /// The comparisons, in conclusion order.
             comparisons: Vec<Comparison>,
         },
         /// The canary judged a container that is about to be concluded.
-        101 => CanaryAssessed as "canary_assessed" about [comparison] {
+        101 => CanaryAssessed as "canary_assessed" about [comparison] shows Withheld {
             /// The entry that started the run.
             run: EntryNo,
             /// The candidate.
@@ -1474,7 +1491,7 @@ events! {
         },
         /// The canary was stopped, because the fraction of containers that it held left the allowed range. This entry
         /// follows the triggering assessment, and has the same command number.
-        102 => CanaryRolledBack as "canary_rolled_back" about [] {
+        102 => CanaryRolledBack as "canary_rolled_back" about [] shows Withheld {
             /// The candidate.
             policy: Digest,
             /// The bound that was crossed.
@@ -1485,14 +1502,14 @@ events! {
             containers: u64,
         },
         /// A shadow candidate's hold rates were compared between groups of containers.
-        138 => FairnessChecked as "fairness_checked" about [] {
+        138 => FairnessChecked as "fairness_checked" about [] shows Withheld {
             /// The candidate.
             policy: Digest,
             /// The result.
             check: FairnessCheck,
         },
         /// The requirements for activating a policy were set.
-        103 => RolloutRequirementsSet as "rollout_requirements_set" about [] {
+        103 => RolloutRequirementsSet as "rollout_requirements_set" about [] shows Withheld {
             /// The complete new set of requirements.
             requirements: Requirements,
             /// The stated reason.
@@ -1502,7 +1519,7 @@ events! {
 
     Reconciliation {
         /// A report that changes no declaration was stored.
-        157 => Reported as "reported" about [inspection, equipment] personal [report] {
+        157 => Reported as "reported" about [inspection, equipment] personal [report] shows Clearance {
             /// Its visit, open or ended; none for a move outside any visit.
             inspection: Option<InspectionNo>,
             /// The container.
@@ -1513,7 +1530,7 @@ events! {
             selects_again: bool,
         },
         /// A standing permit, which allows moves from one terminal to another, was issued or cancelled.
-        158 => StandingPermitSet as "standing_permit_set" about [] {
+        158 => StandingPermitSet as "standing_permit_set" about [] shows PublicFields {
             /// The terminal of origin.
             from: TerminalId,
             /// The destination.
@@ -1524,7 +1541,7 @@ events! {
             reason: String,
         },
         /// An officer requested the withdrawal of a find or a watch list.
-        159 => WithdrawalRequested as "withdrawal_requested" about [] {
+        159 => WithdrawalRequested as "withdrawal_requested" about [] erasable [reason] shows Withheld {
             /// The find or watch list.
             cause: Cause,
             /// The stated reason.
@@ -1533,7 +1550,7 @@ events! {
             ends: Timestamp,
         },
         /// A second officer approved the withdrawal. A withdrawn watch list is also removed.
-        160 => CauseWithdrawn as "cause_withdrawn" about [] {
+        160 => CauseWithdrawn as "cause_withdrawn" about [] erasable [reason] shows Withheld {
             /// The find or watch list.
             cause: Cause,
             /// The first officer.
@@ -1542,7 +1559,7 @@ events! {
             reason: String,
         },
         /// A withdrawn find or watch list no longer stops a container.
-        161 => CauseRemoved as "cause_removed" about [inspection, equipment] {
+        161 => CauseRemoved as "cause_removed" about [inspection, equipment] shows Clearance {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
@@ -1555,7 +1572,7 @@ events! {
             stage: Option<Stage>,
         },
         /// A terminal's gateway has sent the statuses of its containers.
-        162 => DeliveryConfirmed as "delivery_confirmed" about [] {
+        162 => DeliveryConfirmed as "delivery_confirmed" about [] shows Whole {
             /// The terminal.
             terminal: TerminalId,
             /// The number of log entries that the statuses reflect, or `None` if the gateway was retired.
@@ -1565,7 +1582,7 @@ events! {
 
     Recovery {
         /// A cluster froze all container releases, because it was restored from a backup or has met its successor.
-        163 => RecoveryStarted as "recovery_started" about [] {
+        163 => RecoveryStarted as "recovery_started" about [] shows Whole {
             /// The cluster that was backed up.
             former: ClusterId,
             /// The number of restored entries, or 0 if this cluster is `former` and has met its successor.
@@ -1574,19 +1591,19 @@ events! {
             until: Timestamp,
         },
         /// A report listed state of the former cluster, such as holds, that the restore may have lost.
-        164 => RecoveryReported as "recovery_reported" about [] {
+        164 => RecoveryReported as "recovery_reported" about [] shows Withheld {
             /// The lost items that were not already listed.
             lost: Vec<Lost>,
             /// The terminal that has now reported all of its lost items, if any.
             completes: Option<TerminalId>,
         },
         /// A scanner's records from before the restore are all delivered and interpreted.
-        243 => ScannerCaughtUp as "scanner_caught_up" about [] {
+        243 => ScannerCaughtUp as "scanner_caught_up" about [] shows Withheld {
             /// The scanner.
             scanner: DeviceId,
         },
         /// An officer confirmed that releases may resume.
-        165 => RecoveryConfirmed as "recovery_confirmed" about [] {
+        165 => RecoveryConfirmed as "recovery_confirmed" about [] shows Withheld {
             /// The officer's description of the checks made.
             reason: String,
             /// The numbers of the lost items that were still unresolved, in ascending order.
@@ -1595,14 +1612,16 @@ events! {
             first: Option<Principal>,
         },
         /// The release freeze now blocks a released or observed container.
-        166 => ReleaseSuspended as "release_suspended" about [inspection, equipment] {
+        166 => ReleaseSuspended as "release_suspended" about [inspection, equipment] shows Whole {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
             equipment: EquipmentId,
         },
         /// The freeze has ended for a released or observed container.
-        167 => ReleaseResumed as { if *observed { "observed" } else { "release_resumed" } } about [inspection, equipment] {
+        167 => ReleaseResumed as { if *observed { "observed" } else { "release_resumed" } }
+            about [inspection, equipment] shows Whole
+        {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
@@ -1614,14 +1633,14 @@ events! {
 
     Webhook {
         /// A webhook was added, changed or removed.
-        120 => WebhookChanged as "webhook_changed" about [] personal [change] {
+        120 => WebhookChanged as "webhook_changed" about [] personal [change] shows Withheld {
             /// Its name.
             name: WebhookName,
             /// The change.
             change: WebhookChange,
         },
         /// The cursors of webhooks were committed. No webhook delivers this event.
-        121 => WebhooksAdvanced as "webhooks_advanced" about [] {
+        121 => WebhooksAdvanced as "webhooks_advanced" about [] shows Withheld {
             /// The cursors that advanced.
             cursors: Vec<(WebhookName, EntryNo)>,
         },

@@ -5,4 +5,4 @@ pub mod event;
 pub mod outcome;
 pub mod rebuilding;
 pub mod sealed_reason;
-pub(crate) mod transitions;
+pub mod transitions;

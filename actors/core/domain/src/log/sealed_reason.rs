@@ -6,8 +6,9 @@
 
 use crate::base::id::Digest;
 use crate::cluster::alarm::AlarmKey;
-use crate::log::command::{CallChange, ExternalBody, TargetingCommand, VisitCommand};
-use crate::log::event::Event;
+use crate::log::command::{CallChange, ExternalBody};
+use crate::screening::ruling::FirstRuling;
+use crate::screening::scan_waiver::WaivedScan;
 use crate::screening::visit::Closure;
 
 /// The start of every reference.
@@ -42,124 +43,103 @@ pub fn replace_references(mut text: &str, mut replacement: impl FnMut(Digest) ->
     result + text
 }
 
-/// Borrows a command's erasable reason, shared or mutably like `$body`. Each event that logs one of these reasons must
-/// be listed in [`Event::reason_records`], or nodes delete its record as unreferenced.
-macro_rules! erasable_reason {
-    ($body:expr) => {
-        match $body {
-            ExternalBody::Adjudicate { reason, .. }
-            | ExternalBody::Decide { reason, .. }
-            | ExternalBody::Withdraw { reason, .. }
-            | ExternalBody::AuthorizeRemoval { reason, .. }
-            | ExternalBody::Targeting(
-                TargetingCommand::Refer { reason, .. }
-                | TargetingCommand::Approve { reason, .. }
-                | TargetingCommand::Reject { reason, .. }
-                | TargetingCommand::RetireRule { reason, .. }
-                | TargetingCommand::RemoveList { reason, .. }
-                | TargetingCommand::SetLegalHold { reason, .. }
-                | TargetingCommand::ChangeScanWaiver { reason, .. }
-                | TargetingCommand::RecordExamination {
-                    correction: Some(reason),
-                    ..
-                },
-            )
-            | ExternalBody::Visit(
-                VisitCommand::PermitMove { reason, .. }
-                | VisitCommand::CancelPermit { reason, .. }
-                | VisitCommand::LiftStop { reason, .. }
-                | VisitCommand::Close { reason, .. }
-                | VisitCommand::WithdrawCause { reason, .. }
-                | VisitCommand::RetractExit { reason, .. }
-                | VisitCommand::ChangeCall(CallChange { reason, .. }),
-            ) => Some(reason),
-            ExternalBody::AcknowledgeAlarm { alarm, reason } | ExternalBody::ShelveAlarm { alarm, reason, .. } => {
-                is_about_container(alarm).then_some(reason)
-            }
-            _ => None,
-        }
-    };
+/// A field that the tables of commands and events can declare `erasable`.
+pub(crate) trait ErasableReason {
+    fn reason(&self) -> Option<&str>;
 }
 
-fn is_about_container(alarm: &AlarmKey) -> bool {
-    use AlarmKey as A;
-    matches!(
-        alarm,
-        A::Exit(_)
-            | A::Alone(_)
-            | A::Radiation(_)
-            | A::Late(_)
-            | A::Manifest(_)
-            | A::Storage(_)
-            | A::Transit(_)
-            | A::Collector(_)
-            | A::Scan(_)
-    )
+/// An erasable field of a command, which a node replaces with a reference.
+pub(crate) trait SealableReason {
+    fn reason_mut(&mut self) -> Option<&mut String>;
+}
+
+impl ErasableReason for String {
+    fn reason(&self) -> Option<&str> {
+        Some(self)
+    }
+}
+
+impl SealableReason for String {
+    fn reason_mut(&mut self) -> Option<&mut String> {
+        Some(self)
+    }
+}
+
+impl<T: ErasableReason> ErasableReason for Option<T> {
+    fn reason(&self) -> Option<&str> {
+        self.as_ref()?.reason()
+    }
+}
+
+impl SealableReason for Option<String> {
+    fn reason_mut(&mut self) -> Option<&mut String> {
+        self.as_mut()
+    }
+}
+
+impl ErasableReason for CallChange {
+    fn reason(&self) -> Option<&str> {
+        Some(&self.reason)
+    }
+}
+
+impl SealableReason for CallChange {
+    fn reason_mut(&mut self) -> Option<&mut String> {
+        Some(&mut self.reason)
+    }
+}
+
+impl ErasableReason for FirstRuling {
+    fn reason(&self) -> Option<&str> {
+        Some(&self.adjudication.reason)
+    }
+}
+
+impl ErasableReason for WaivedScan {
+    fn reason(&self) -> Option<&str> {
+        Some(&self.reason)
+    }
+}
+
+impl ErasableReason for Closure {
+    fn reason(&self) -> Option<&str> {
+        match self {
+            Self::Officer(reason) => Some(reason),
+            _ => None,
+        }
+    }
+}
+
+impl AlarmKey {
+    /// Whether a response to the alarm may describe cargo or a party.
+    pub(crate) fn is_about_container(&self) -> bool {
+        matches!(
+            self,
+            Self::Exit(_)
+                | Self::Alone(_)
+                | Self::Radiation(_)
+                | Self::Late(_)
+                | Self::Manifest(_)
+                | Self::Storage(_)
+                | Self::Transit(_)
+                | Self::Collector(_)
+                | Self::Scan(_)
+        )
+    }
 }
 
 impl ExternalBody {
     /// Returns the reason that a node seals, if this command has one.
     pub fn erasable_reason_mut(&mut self) -> Option<&mut String> {
-        erasable_reason!(self)
+        self.reason_mut()
     }
 
     /// Returns a copy whose reference names no record, if the reason is sealed. Each retry is sealed with a new salt.
-    pub(crate) fn without_reason_record(&self) -> Option<Self> {
-        erasable_reason!(self).and_then(|reason| record_of(reason))?;
+    pub fn without_reason_record(&self) -> Option<Self> {
+        self.reason().and_then(record_of)?;
         let mut copy = self.clone();
         PREFIX.clone_into(copy.erasable_reason_mut()?);
         Some(copy)
-    }
-}
-
-impl Event {
-    /// Returns the records of this event's sealed reasons.
-    pub fn reason_records(&self) -> impl Iterator<Item = Digest> {
-        let first_ruling = match self {
-            Self::RulingsDiffer { first, .. } | Self::Ruled { first: Some(first), .. } => {
-                Some(&first.adjudication.reason)
-            }
-            _ => None,
-        };
-        let own = match self {
-            Self::Adjudicated { reason, .. }
-            | Self::RulingsDiffer { reason, .. }
-            | Self::Ruled { reason, .. }
-            | Self::Withdrawn { reason, .. }
-            | Self::RemovalAuthorized { reason, .. }
-            | Self::Selected { reason, .. }
-            | Self::RescanOrdered { reason, .. }
-            | Self::ApprovalRequested { reason, .. }
-            | Self::Approved { reason, .. }
-            | Self::RequestRejected { reason, .. }
-            | Self::RuleRetired { reason, .. }
-            | Self::ListRemoved { reason, .. }
-            | Self::LegalHoldSet { reason, .. }
-            | Self::ScanWaiverChanged { reason, .. }
-            | Self::MovePermitted { reason, .. }
-            | Self::PermitCancelled { reason, .. }
-            | Self::StopLiftRequested { reason, .. }
-            | Self::StopLifted { reason, .. }
-            | Self::WithdrawalRequested { reason, .. }
-            | Self::CauseWithdrawn { reason, .. }
-            | Self::ExitRetracted { reason, .. }
-            | Self::AlarmAcknowledged { reason, .. }
-            | Self::AlarmShelved { reason, .. }
-            | Self::ExaminationRecorded {
-                correction: Some(reason),
-                ..
-            }
-            | Self::VisitClosed {
-                closure: Closure::Officer(reason),
-                ..
-            } => Some(reason),
-            Self::ScanWaived { waived, .. } => Some(&waived.reason),
-            _ => None,
-        };
-        first_ruling
-            .into_iter()
-            .chain(own)
-            .filter_map(|reason| record_of(reason))
     }
 }
 
@@ -167,6 +147,7 @@ impl Event {
 mod tests {
     use super::*;
     use crate::base::id::InspectionNo;
+    use crate::log::command::VisitCommand;
 
     #[test]
     fn only_whole_known_references_are_replaced_and_only_once() {

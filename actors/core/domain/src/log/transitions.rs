@@ -37,15 +37,18 @@ const NO_SHOW_BACKOFF_MS: u64 = 15 * 60 * 1000;
 
 /// An event's position and timestamp in the log.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct LogPosition {
-    pub(crate) entry: EntryNo,
-    pub(crate) number: CommandNo,
-    pub(crate) at: Timestamp,
+pub struct LogPosition {
+    /// The event's entry.
+    pub entry: EntryNo,
+    /// The command that caused it.
+    pub number: CommandNo,
+    /// Its log time.
+    pub at: Timestamp,
 }
 
 impl Inspection {
     /// Creates an inspection from its announcement.
-    pub(crate) fn from_announcement(
+    pub fn from_announcement(
         position: LogPosition,
         no: InspectionNo,
         source: SourceId,
@@ -87,7 +90,7 @@ impl Inspection {
     }
 
     /// Requeues the inspection after its call-up or pass was aborted.
-    pub(crate) fn requeue_aborted(&mut self, position: LogPosition) {
+    pub fn requeue_aborted(&mut self, position: LogPosition) {
         self.version = position.number;
         self.stage = Stage::Queued;
         self.pass_epoch = Epoch::NONE;
@@ -96,7 +99,7 @@ impl Inspection {
     }
 
     /// Applies an event that concerns only this inspection; other events change only the version.
-    pub(crate) fn apply_event_at(&mut self, position: LogPosition, actor: &Actor, event: Event) {
+    pub fn apply_event_at(&mut self, position: LogPosition, actor: &Actor, event: Event) {
         // A canary (a policy on trial) assesses the evidence before the conclusion. Its assessment must be discarded if
         // the evidence changes in between. The evidence of a complete pass is fixed, but the set of usable scans can
         // still change.

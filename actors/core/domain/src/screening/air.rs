@@ -12,12 +12,12 @@ use crate::screening::policy::Policy;
 use crate::sensing::evidence::{DetectionCapability, Score, ThreatFamily};
 use crate::sensing::gas::{Gas, GasReading};
 
-pub(crate) use cargo::NamedSources;
+pub use cargo::NamedSources;
 pub use cargo::{CarbonDioxideResult, words_explaining_carbon_dioxide};
 pub use declared::{add_gas_hazard_references, gas_hazards_in};
 
 /// The maximum number of measurements that officers can record per inspection.
-pub(crate) const AIR_CHECKS_MAX: usize = 64;
+pub const AIR_CHECKS_MAX: usize = 64;
 /// How long a safe reading remains valid, given that cargo keeps emitting gas.
 const READING_TTL_MS: u64 = 24 * 3600 * 1000;
 /// How long a safe reading remains valid once the container has been vented. It is shorter, because the gas builds up
@@ -37,8 +37,9 @@ pub struct AirCheck {
 
 canonical!(struct AirCheck { gases, vented, measured_at });
 
+/// A measurement of a container's air, with who recorded it and when.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct RecordedAirCheck {
+pub struct RecordedAirCheck {
     pub(crate) check: Arc<AirCheck>,
     pub(crate) by: Principal,
     pub(crate) at: Timestamp,
@@ -48,7 +49,7 @@ canonical!(struct RecordedAirCheck { check, by, at });
 
 /// A visit's air checks. An empty list encodes to zero bytes, for compatibility with existing snapshots.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub(crate) struct AirChecks(pub(crate) Vec<RecordedAirCheck>);
+pub struct AirChecks(pub Vec<RecordedAirCheck>);
 
 /// The byte that precedes a non-empty list of air checks. It cannot be mistaken for the start of the visit's next
 /// field, which is an `Option` and so starts with 0 or 1.

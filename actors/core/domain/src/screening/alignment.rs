@@ -11,20 +11,20 @@ mod timing;
 mod trucks;
 
 use self::matching::{Ends, Matching, SLACK};
-pub(crate) use self::timing::{Interval, usual_delay_ms};
+pub use self::timing::{Interval, usual_delay_ms};
 use self::trucks::Truck;
 use crate::base::codec::canonical;
 use crate::base::id::{Digest, InspectionNo, Timestamp};
 use crate::freight::equipment::EquipmentId;
 
 /// How long an ordinary queue delays a truck between two devices.
-pub(crate) const QUEUE_WAIT_MS: u64 = 5 * 60 * 1000;
+pub const QUEUE_WAIT_MS: u64 = 5 * 60 * 1000;
 /// Two trucks are assumed not to pass one device within this time.
-pub(crate) const HEADWAY_MIN_MS: u64 = 4_000;
+pub const HEADWAY_MIN_MS: u64 = 4_000;
 /// In a standing queue, a truck takes at most this long from one device to the next.
 const QUEUE_STEP_MS: u64 = 3 * 60 * 1000;
 /// A lane that stalls keeps a truck between two devices for at most this long.
-pub(crate) const STALL_MS: u64 = 30 * 60 * 1000;
+pub const STALL_MS: u64 = 30 * 60 * 1000;
 /// A truck can interrupt a portal's beam twice. At a real portal, such records started under 10 s apart.
 const REPEAT_TRIGGER_MS: u64 = 10_000;
 /// Two weighings that differ by more than this are of different loads.
@@ -63,71 +63,84 @@ canonical!(struct LaneAlignment { revision, changes, open_from, unread_from });
 
 /// A container number in a record.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Read {
-    pub(crate) visit: VisitRef,
+pub struct Read {
+    /// The visit that the number belongs to.
+    pub visit: VisitRef,
     /// The check digit is wrong, and no document names the number.
-    pub(crate) is_misread: bool,
+    pub is_misread: bool,
 }
 
 /// What a record shows without its container's documents.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(crate) struct Content {
-    pub(crate) containers: u8,
-    pub(crate) payload_kg: Option<u32>,
-    pub(crate) has_image: bool,
+pub struct Content {
+    /// The number of containers that the record shows.
+    pub containers: u8,
+    /// The measured mass of the load, if any.
+    pub payload_kg: Option<u32>,
+    /// Whether the record has an X-ray image.
+    pub has_image: bool,
     /// False if nothing in it could be interpreted.
-    pub(crate) has_evidence: bool,
+    pub has_evidence: bool,
     /// The measurement is sound, shows nothing and has no image.
-    pub(crate) is_quiet: bool,
+    pub is_quiet: bool,
     /// It is an alarm, a suspicious image or a weighing with excess mass.
-    pub(crate) is_concern: bool,
+    pub is_concern: bool,
 }
 
 canonical!(struct Content { containers, payload_kg, has_image, has_evidence, is_quiet, is_concern });
 
 /// One record or live pass. All times are lane times.
 #[derive(Debug, Clone)]
-pub(crate) struct LaneRecord {
-    pub(crate) id: Digest,
+pub struct LaneRecord {
+    /// The record's id.
+    pub id: Digest,
     /// An index into [`LaneInput::devices`].
-    pub(crate) device: usize,
-    pub(crate) stated: Interval,
-    pub(crate) received_at: Timestamp,
+    pub device: usize,
+    /// The time that the record states.
+    pub stated: Interval,
+    /// When the cluster received it.
+    pub received_at: Timestamp,
     /// Rises in the order of delivery.
-    pub(crate) sequence: u64,
-    pub(crate) reads: Vec<Read>,
+    pub sequence: u64,
+    /// The container numbers that it states.
+    pub reads: Vec<Read>,
     /// Earlier records with the same licence plate.
-    pub(crate) same_plate: Vec<Digest>,
-    pub(crate) content: Content,
+    pub same_plate: Vec<Digest>,
+    /// What it contains.
+    pub content: Content,
     /// The credit of the previous alignment.
-    pub(crate) credited: Vec<VisitRef>,
+    pub credited: Vec<VisitRef>,
 }
 
+/// A device of the lane, as the alignment needs it.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct LaneDevice {
+pub struct LaneDevice {
     /// A record without a number fits the trucks that passed within this time.
-    pub(crate) window_ms: u64,
+    pub window_ms: u64,
     /// It is an X-ray scanner or a camera, so each of its records shows a truck.
-    pub(crate) sees_trucks: bool,
+    pub sees_trucks: bool,
     /// Its gateway has delivered everything that the device wrote before this lane time.
-    pub(crate) delivered_until: Timestamp,
+    pub delivered_until: Timestamp,
 }
 
+/// A lane's devices and recent records.
 #[derive(Debug, Clone)]
-pub(crate) struct LaneInput {
-    pub(crate) devices: Vec<LaneDevice>,
+pub struct LaneInput {
+    /// The lane's devices.
+    pub devices: Vec<LaneDevice>,
     /// In the order of delivery.
-    pub(crate) records: Vec<LaneRecord>,
+    pub records: Vec<LaneRecord>,
     /// Records from before this time may have been left out.
-    pub(crate) starts_at: Timestamp,
+    pub starts_at: Timestamp,
 }
 
+/// The possible owners of a lane's records.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Alignment {
+pub struct Alignment {
     /// One for each record of the input.
-    pub(crate) ownerships: Vec<Ownership>,
+    pub ownerships: Vec<Ownership>,
     /// The earliest record whose result can change without a further record.
-    pub(crate) open_from: Option<Timestamp>,
+    pub open_from: Option<Timestamp>,
 }
 
 /// The records that a device made of one truck, as indices in the order of time. Usually one.
@@ -163,7 +176,7 @@ struct Candidates {
 }
 
 /// Returns the containers that each record counts for. Takes time quadratic in the number of records.
-pub(crate) fn align(input: &LaneInput) -> Alignment {
+pub fn align(input: &LaneInput) -> Alignment {
     let (spans, horizons) = (timing::true_spans(input), timing::horizons(input));
     let names_trucks = |device: &usize| {
         let mut records = input.records.iter().filter(|record| record.device == *device);

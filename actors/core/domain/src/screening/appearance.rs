@@ -126,7 +126,8 @@ impl Inspection {
         self.image_with_appearance().map(|(_, appearance)| appearance)
     }
 
-    pub(crate) fn image_with_appearance(&self) -> Option<(Image, Appearance)> {
+    /// Returns the latest side view that has an appearance, with that appearance.
+    pub fn image_with_appearance(&self) -> Option<(Image, Appearance)> {
         let latest_first = self.evidence.iter().rev().map(|record| &record.evidence);
         let mut side_views = latest_first.filter(|evidence| evidence.modality == Modality::Radiography);
         side_views.find_map(|evidence| {
@@ -150,7 +151,7 @@ impl Inspection {
     }
 
     /// Returns a key that is equal for the containers of one shipment that are declared with the same goods.
-    pub(crate) fn shipment_goods_key(&self) -> Option<Digest> {
+    pub fn shipment_goods_key(&self) -> Option<Digest> {
         let kinds = kinds_of_goods(&self.manifest)?;
         let mut manifest = Manifest::clone(&self.manifest);
         manifest.routing = self.routing();

@@ -16,7 +16,7 @@ use crate::screening::inspection::{Inspection, Stage};
 /// What a visit can wait for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, strum::EnumIter, strum::IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]
-pub(crate) enum AwaitedInput {
+pub enum AwaitedInput {
     /// A manifest or list, after one was refused or could not be cancelled.
     Manifest,
     /// A customs declaration, after one was refused.
@@ -33,7 +33,7 @@ pub(crate) enum AwaitedInput {
 
 impl AwaitedInput {
     /// Returns the input that replaces a refused document. Plans and moves declare no goods, so nothing waits for them.
-    pub(crate) fn after_refusal_of(kind: Option<DocumentKind>) -> Option<Self> {
+    pub fn after_refusal_of(kind: Option<DocumentKind>) -> Option<Self> {
         match kind {
             Some(DocumentKind::Plan) => None,
             Some(DocumentKind::CargoManifest | DocumentKind::List) => Some(Self::Manifest),
@@ -43,7 +43,7 @@ impl AwaitedInput {
     }
 
     /// Returns whether `document` can be the correction of the refused one.
-    pub(crate) fn is_supplied_by(self, document: &Manifest) -> bool {
+    pub fn is_supplied_by(self, document: &Manifest) -> bool {
         let states_load = declares_goods(document) || document.empty;
         match (self, DocumentKind::of(document)) {
             (Self::Manifest, DocumentKind::CargoManifest | DocumentKind::List)
@@ -75,7 +75,7 @@ impl AwaitedInput {
     }
 
     /// Returns the finding that records a change of the wait at `now`. `code` is one of the three codes of a wait.
-    pub(crate) fn finding(self, code: FindingCode, now: Timestamp) -> Finding {
+    pub fn finding(self, code: FindingCode, now: Timestamp) -> Finding {
         let detail = detail!("awaited-input", at_ms = now.0, input = self.detail());
         Finding::typed(code, <&str>::from(self), detail)
     }
@@ -83,21 +83,23 @@ impl AwaitedInput {
 
 /// A wait that has not ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct OpenWait {
-    pub(crate) input: AwaitedInput,
+pub struct OpenWait {
+    /// What is awaited.
+    pub input: AwaitedInput,
     /// When it began, or `None` once it is overdue.
-    pub(crate) since: Option<Timestamp>,
+    pub since: Option<Timestamp>,
 }
 
 impl Inspection {
     /// Returns the waits that have not ended, including those that an officer has released the container without.
-    pub(crate) fn open_waits(&self) -> impl Iterator<Item = OpenWait> {
+    pub fn open_waits(&self) -> impl Iterator<Item = OpenWait> {
         let has_waited = self.findings.iter().any(|item| item.code == FindingCode::InputAwaited);
         let inputs = has_waited.then(AwaitedInput::iter).into_iter().flatten();
         inputs.filter_map(|input| self.open_wait(input))
     }
 
-    pub(crate) fn open_wait(&self, input: AwaitedInput) -> Option<OpenWait> {
+    /// Returns the wait for `input`, unless it has ended.
+    pub fn open_wait(&self, input: AwaitedInput) -> Option<OpenWait> {
         let is_step = |item: &&Finding| item.code.records_wait() && item.field == <&str>::from(input);
         let latest = self.findings.iter().rfind(is_step)?;
         let at_ms = latest.facts.as_ref().and_then(|facts| facts.get("at_ms"));
@@ -109,7 +111,7 @@ impl Inspection {
     }
 
     /// Returns whether the wait for the input of this name is open, and has not been overridden by a release.
-    pub(crate) fn still_waits_for(&self, name: &str) -> bool {
+    pub fn still_waits_for(&self, name: &str) -> bool {
         self.stage != Stage::Released && self.open_waits().any(|wait| <&str>::from(wait.input) == name)
     }
 
@@ -125,7 +127,8 @@ impl Inspection {
             .then(|| starts.count())
     }
 
-    pub(crate) fn awaits_input(&self) -> bool {
+    /// Whether any wait for an input is open.
+    pub fn awaits_input(&self) -> bool {
         self.open_waits().next().is_some()
     }
 }

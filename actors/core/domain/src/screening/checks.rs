@@ -10,7 +10,7 @@ mod sensors;
 pub use self::declared::DeclaredValue;
 pub use self::gaps::Gap;
 pub use self::mismatch::require_review_of_mismatches;
-pub(crate) use self::sensors::Measurements;
+pub use self::sensors::Measurements;
 use crate::base::detail::Detail;
 use crate::base::finding::FindingCode;
 use crate::base::id::{DeviceId, LaneId, Principal};
@@ -206,7 +206,8 @@ impl Check {
         self.with(CheckState::Pending, detail!("check-pending"))
     }
 
-    pub(crate) fn is_missed_by_lane(&self) -> bool {
+    /// Whether the check was not made, for a reason that lies with the lane.
+    pub fn is_missed_by_lane(&self) -> bool {
         matches!(self.state, CheckState::NotMade(reason) if reason.is_caused_by_lane())
     }
 }
@@ -239,7 +240,7 @@ impl Inspection {
     }
 
     /// Returns whether the container is stopped with a required check that a lane failed to make.
-    pub(crate) fn lacks_required_check(&self, policy: &Policy) -> bool {
+    pub fn lacks_required_check(&self, policy: &Policy) -> bool {
         if self.has_rescan_order() {
             return false;
         } else if !self.must_complete_checks() {
@@ -258,7 +259,7 @@ impl Inspection {
 
     /// Returns whether a suspicion or a failed check has followed the waiver of the container's scan. A waiver covers
     /// only clean cargo.
-    pub(crate) fn is_suspicious_without_image(&self) -> bool {
+    pub fn is_suspicious_without_image(&self) -> bool {
         let has_failed = |check: &Check| check.state == CheckState::Failed;
         self.waived_scan().is_some()
             && (self.suspicion() > Tier::Release || self.checks_under(None).iter().any(has_failed))
@@ -267,7 +268,7 @@ impl Inspection {
     }
 
     /// Returns whether the container is stopped with a load that the beam did not penetrate, and was not examined.
-    pub(crate) fn has_unseen_load(&self) -> bool {
+    pub fn has_unseen_load(&self) -> bool {
         self.must_complete_checks()
             && !self.is_replaced_by_examination(Modality::Radiography)
             && Measurements::of(self, None).coverage(Modality::Radiography).state
@@ -302,7 +303,7 @@ impl Inspection {
 
     /// Returns the analysts who can be the first of the two people who release an unseen load: those who cleared its
     /// latest image, provided that no other check has failed or was missed.
-    pub(crate) fn vouching_analysts(&self) -> impl Iterator<Item = &Principal> {
+    pub fn vouching_analysts(&self) -> impl Iterator<Item = &Principal> {
         let is_open = |check: &Check| check.state == CheckState::Failed || check.is_missed_by_lane();
         let checks = self.checks_under(None);
         let is_image_alone = !checks
@@ -344,7 +345,7 @@ impl Inspection {
     }
 
     /// Returns whether another container's earlier image equals this one's, and no rescan has followed.
-    pub(crate) fn has_disputed_image(&self) -> bool {
+    pub fn has_disputed_image(&self) -> bool {
         self.has_notice_since_rescan(FindingCode::ImageCopied)
     }
 

@@ -17,11 +17,11 @@ mod reading;
 
 use std::collections::BTreeSet;
 
-pub(crate) use self::baseline::Baseline;
-pub(crate) use self::changes::Implication;
-pub(crate) use self::coverage::Coverage;
+pub use self::baseline::Baseline;
+pub use self::changes::Implication;
+pub use self::coverage::Coverage;
 use self::goods::Strictness;
-pub(crate) use self::reading::TextReading;
+pub use self::reading::TextReading;
 use crate::base::detail::{Detail, ToValue, Value};
 use crate::freight::consignments::merge_load;
 use crate::freight::declarations::{TARE_ALLOWANCE_G, declares_goods, lacks_cargo_info, revise_declarations};
@@ -38,18 +38,22 @@ const MASS_TOLERANCE_G: u64 = 2_000_000;
 
 /// A difference detected between documents.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Discrepancy {
-    pub(crate) kind: Difference,
+pub struct Discrepancy {
+    /// What differs.
+    pub kind: Difference,
     /// Whether one of the compared documents is a plan or a terminal's report.
-    pub(crate) observed: bool,
-    pub(crate) detail: Detail,
-    pub(crate) implication: Implication,
+    pub observed: bool,
+    /// The explanation for officers.
+    pub detail: Detail,
+    /// What follows from the difference.
+    pub implication: Implication,
     /// For mass differences, observed minus declared mass, in grams.
     excess_g: Option<i128>,
 }
 
 impl Discrepancy {
-    pub(crate) fn observed(kind: Difference, detail: Detail) -> Self {
+    /// Creates a discrepancy that somebody observed on the container.
+    pub fn observed(kind: Difference, detail: Detail) -> Self {
         Self {
             kind,
             observed: true,
@@ -59,7 +63,8 @@ impl Discrepancy {
         }
     }
 
-    pub(crate) fn declared(kind: Difference, detail: Detail) -> Self {
+    /// Creates a discrepancy between declarations.
+    pub fn declared(kind: Difference, detail: Detail) -> Self {
         Self {
             observed: false,
             ..Self::observed(kind, detail)
@@ -91,25 +96,28 @@ impl Discrepancy {
 
 /// The existing documents and state of a visit, against which a new document is compared.
 #[derive(Default)]
-pub(crate) struct VisitDocuments<'a> {
-    pub(crate) declarations: &'a [PackedManifest],
-    pub(crate) reports: &'a [RecordedReport],
+pub struct VisitDocuments<'a> {
+    /// The visit's declarations.
+    pub declarations: &'a [PackedManifest],
+    /// Its reports.
+    pub reports: &'a [RecordedReport],
     /// Seals applied by officers after an examination.
-    pub(crate) customs_seals: Vec<&'a str>,
+    pub customs_seals: Vec<&'a str>,
     /// Whether the choice of the container's checks is final, because a lane or an officer has handled the container or
     /// it has left.
-    pub(crate) is_selection_final: bool,
+    pub is_selection_final: bool,
     /// Whether the declared goods determine if the container is checked at all.
-    pub(crate) selection_depends_on_goods: bool,
+    pub selection_depends_on_goods: bool,
     /// `None` before cluster version 6: older versions compare with the current declarations.
-    pub(crate) baseline: Option<&'a Baseline>,
+    pub baseline: Option<&'a Baseline>,
     /// `false` before cluster version 7: older versions compare headings only in the sensitive HS chapters.
-    pub(crate) compares_headings: bool,
+    pub compares_headings: bool,
     /// `false` before cluster version 8: older versions add up the masses of a repeated consignment.
-    pub(crate) counts_consignments_once: bool,
-    pub(crate) reading: TextReading,
+    pub counts_consignments_once: bool,
+    /// How the documents' text is read.
+    pub reading: TextReading,
     /// `false` before cluster version 8, and for a visit that has ended.
-    pub(crate) follows_load: bool,
+    pub follows_load: bool,
 }
 
 impl VisitDocuments<'_> {
@@ -119,7 +127,7 @@ impl VisitDocuments<'_> {
 
     /// Returns the differences caused by adding `new`, replacing the declaration at `index` with `new`, or removing the
     /// declaration at `index`.
-    pub(crate) fn compare_revision(&self, new: Option<&PackedManifest>, index: Option<u32>) -> Vec<Discrepancy> {
+    pub fn compare_revision(&self, new: Option<&PackedManifest>, index: Option<u32>) -> Vec<Discrepancy> {
         let revised = revise_declarations(self.declarations, new.cloned(), index);
         let old = index.and_then(|index| self.declarations.get(index as usize));
         // A replaced plan still takes part in the comparison.
@@ -201,7 +209,7 @@ impl VisitDocuments<'_> {
 
     /// Returns the differences in a document that changes no declaration. `earlier_version` is the existing declaration
     /// with the same reference, if any.
-    pub(crate) fn compare_report(
+    pub fn compare_report(
         &self,
         new: &PackedManifest,
         earlier_version: Option<&PackedManifest>,
@@ -509,7 +517,8 @@ fn un_numbers(manifest: &Manifest, reading: TextReading) -> BTreeSet<u16> {
         .collect()
 }
 
-pub(crate) fn is_plan(document: &Manifest) -> bool {
+/// Whether the document is a stowage plan.
+pub fn is_plan(document: &Manifest) -> bool {
     DocumentKind::of(document) == DocumentKind::Plan
 }
 
@@ -533,6 +542,6 @@ fn exceeds_empty_mass(document: &Manifest) -> bool {
 }
 
 /// Returns whether a document declares the container empty and states no mass that contradicts this.
-pub(crate) fn is_plausibly_empty(document: &Manifest) -> bool {
+pub fn is_plausibly_empty(document: &Manifest) -> bool {
     document.empty && !exceeds_empty_mass(document)
 }

@@ -269,12 +269,12 @@ impl Charts {
     }
 
     /// Resets all charts and clears all alarms.
-    pub(crate) fn reset_all(&mut self) {
+    pub fn reset_all(&mut self) {
         *self = Self::default();
     }
 
     /// Removes the charts of devices for which `keep` returns false.
-    pub(crate) fn retain_devices(&mut self, mut keep: impl FnMut(&DeviceId) -> bool) {
+    pub fn retain_devices(&mut self, mut keep: impl FnMut(&DeviceId) -> bool) {
         let removed: Vec<ChartKey> = self
             .charts
             .keys()

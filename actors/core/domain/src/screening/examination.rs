@@ -10,7 +10,7 @@ use crate::sensing::evidence::ThreatFamily;
 /// The maximum number of finds per record.
 pub const FINDS_MAX: usize = 20;
 /// The maximum number of records per inspection, including corrections.
-pub(crate) const RECORDS_MAX: usize = 32;
+pub const RECORDS_MAX: usize = 32;
 /// The maximum number of photos per inspection.
 pub const PHOTOS_MAX: usize = 64;
 /// Precedes a field from cluster version 7 at the start of a record. No method or threat family has this tag.

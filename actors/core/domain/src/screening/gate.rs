@@ -48,7 +48,7 @@ impl Closer {
 
 /// How a blocker affects an officer's decision to release.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum OnRelease {
+pub enum OnRelease {
     /// The release resolves the blocker.
     Closes,
     /// The release needs a second officer, except in an emergency.
@@ -87,7 +87,7 @@ macro_rules! blockers {
             }
 
             /// Returns the description and the next step, for a refusal.
-            pub(crate) fn detail(self) -> Detail {
+            pub fn detail(self) -> Detail {
                 let (condition, remedy) = self.sentences();
                 detail!("release-condition", condition, remedy)
             }
@@ -101,7 +101,8 @@ macro_rules! blockers {
                 match self { $(Self::$variant => Closer::$closer,)* }
             }
 
-            pub(crate) fn on_release(self) -> OnRelease {
+            /// Returns how this blocker affects an officer's decision to release.
+            pub fn on_release(self) -> OnRelease {
                 match self { $(Self::$variant => OnRelease::$on_release,)* }
             }
         }
@@ -225,7 +226,7 @@ impl Blocker {
 
     /// Returns whether this blocker is a routine step, such as a scan, that a selection or conclusion ordered. All
     /// other blockers are called persistent: they stay open after the routine steps are completed or waived.
-    pub(crate) fn is_workflow_step(self) -> bool {
+    pub fn is_workflow_step(self) -> bool {
         use Blocker::{Decision, DocumentCheck, Examination, Hold, Scan, Screening, Unscreened};
         matches!(
             self,
@@ -236,7 +237,7 @@ impl Blocker {
 
 /// Whether a container awaits selection. Supplied by the ledger, because the inspection alone does not determine this.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum PendingSelection {
+pub enum PendingSelection {
     /// No selection is pending.
     Nothing,
     /// Selection is the next step.
@@ -248,7 +249,7 @@ pub(crate) enum PendingSelection {
 }
 
 /// Returns whether a finding reports contradictory documents.
-pub(crate) fn is_contradiction(finding: &Finding) -> bool {
+pub fn is_contradiction(finding: &Finding) -> bool {
     matches!(
         finding.code,
         FindingCode::GoodsDiffer | FindingCode::GoodsLate | FindingCode::PlanDiffers
@@ -256,7 +257,7 @@ pub(crate) fn is_contradiction(finding: &Finding) -> bool {
 }
 
 /// Returns whether the last finding about the office's manifests exempts the visit, or `None` if there is none.
-pub(crate) fn manifest_exemption(findings: &[Finding]) -> Option<bool> {
+pub fn manifest_exemption(findings: &[Finding]) -> Option<bool> {
     findings.iter().rev().find_map(|finding| match finding.code {
         FindingCode::NoManifests => Some(true),
         FindingCode::ManifestDue => Some(false),
@@ -265,7 +266,7 @@ pub(crate) fn manifest_exemption(findings: &[Finding]) -> Option<bool> {
 }
 
 /// Returns whether a document finding prevents an automatic release.
-pub(crate) fn needs_review(finding: &Finding) -> bool {
+pub fn needs_review(finding: &Finding) -> bool {
     is_contradiction(finding) || finding.code == FindingCode::TextUnread
 }
 
@@ -295,7 +296,7 @@ fn is_overlooked(blocker: Blocker) -> bool {
 
 impl Verdict {
     /// Changes a release to a review, because a blocker is open.
-    pub(crate) fn block_release(&mut self) {
+    pub fn block_release(&mut self) {
         if self.tier == Tier::Release {
             let (code, tier) = (FindingCode::ReleaseBlocked, Tier::Review);
             (self.tier, self.reasons) = (tier, vec![Reason::Found { code, tier }]);
@@ -303,7 +304,7 @@ impl Verdict {
     }
 
     /// Returns whether the verdict would be a release if there were no blocker.
-    pub(crate) fn is_held_only_by_gate(&self) -> bool {
+    pub fn is_held_only_by_gate(&self) -> bool {
         matches!(
             self.reasons[..],
             [Reason::Found {
@@ -320,7 +321,7 @@ impl Inspection {
     ///
     /// A count never decreases while its blocker is open. The ledger stores the counts at a release, so a higher count
     /// later reveals a new cause, which blocks the container again.
-    pub(crate) fn blocker_counts(&self) -> impl Iterator<Item = (Blocker, u64)> {
+    pub fn blocker_counts(&self) -> impl Iterator<Item = (Blocker, u64)> {
         let count_findings = |test: fn(&Finding) -> bool| self.findings.iter().filter(|item| test(item)).count();
         let open = Blocker::ALL
             .iter()
@@ -344,12 +345,12 @@ impl Inspection {
     }
 
     /// Returns whether the container is seized or its latest examination made a find.
-    pub(crate) fn has_find(&self) -> bool {
+    pub fn has_find(&self) -> bool {
         self.stage == Stage::Seized || self.targeting.examination_has_finds() == Some(true)
     }
 
     /// Returns the open blockers of an unreleased container. The ledger tracks which blockers a release has resolved.
-    pub(crate) fn blockers(&self, pending: PendingSelection) -> Vec<Blocker> {
+    pub fn blockers(&self, pending: PendingSelection) -> Vec<Blocker> {
         match self.stage {
             // A verdict from an observe-only lane does not release the container. The container leaves through the
             // port's existing process, unless there is a find.
@@ -372,17 +373,18 @@ impl Inspection {
 
     /// Returns whether a blocker would remain after all workflow steps. If so, no selection, waiver or conclusion may
     /// release the container.
-    pub(crate) fn needs_officer(&self) -> bool {
+    pub fn needs_officer(&self) -> bool {
         self.persistent_blockers().next().is_some()
     }
 
     /// Like `needs_officer`, but ignores pending image reviews.
-    pub(crate) fn needs_officer_ignoring_image_review(&self) -> bool {
+    pub fn needs_officer_ignoring_image_review(&self) -> bool {
         self.persistent_blockers()
             .any(|blocker| blocker != Blocker::ImageReview)
     }
 
-    pub(crate) fn persistent_blockers(&self) -> impl Iterator<Item = Blocker> {
+    /// Returns the case's blockers, apart from the steps of the workflow.
+    pub fn persistent_blockers(&self) -> impl Iterator<Item = Blocker> {
         let persistent = Blocker::ALL
             .iter()
             .copied()
@@ -502,7 +504,7 @@ impl Inspection {
 
     /// Returns whether the last ruling (or, without one, the evidence) supports a release, and no evidence arrived
     /// after the conclusion.
-    pub(crate) fn is_approved_for_release(&self) -> bool {
+    pub fn is_approved_for_release(&self) -> bool {
         let approved = match (self.adjudications.last(), &self.conclusion) {
             (Some(last), _) => last.ruling == Ruling::Release,
             (None, Some(_))
@@ -525,7 +527,7 @@ impl Inspection {
     }
 
     /// Returns whether a conclusion since the last ruling found evidence against a release.
-    pub(crate) fn has_adverse_conclusion_since_ruling(&self) -> bool {
+    pub fn has_adverse_conclusion_since_ruling(&self) -> bool {
         let ruling_and_conclusion = self.adjudications.last().zip(self.conclusion.as_ref());
         let is_made_up_for = self.required_gaps().next().is_some()
             && self.completed_evidence_tier().is_some()
@@ -537,7 +539,7 @@ impl Inspection {
     }
 
     /// The watch-list hits that are not dismissed.
-    pub(crate) fn open_hits(&self) -> impl Iterator<Item = &ListHit> {
+    pub fn open_hits(&self) -> impl Iterator<Item = &ListHit> {
         let hits = self.targeting.selection.iter().flat_map(|selection| selection.hits());
         hits.filter(|hit| !self.targeting.dismissed.contains(&hit.record))
     }
@@ -556,27 +558,30 @@ impl Inspection {
     }
 
     /// Returns whether the visit has recorded that its office receives no manifests.
-    pub(crate) fn is_exempt_from_manifest(&self) -> bool {
+    pub fn is_exempt_from_manifest(&self) -> bool {
         manifest_exemption(&self.findings).unwrap_or(false)
     }
 
     /// Like [`Self::lacks_goods_declaration`], but false if the visit needs no manifest.
-    pub(crate) fn lacks_due_goods(&self) -> bool {
+    pub fn lacks_due_goods(&self) -> bool {
         self.lacks_goods_declaration() && !self.is_exempt_from_manifest()
     }
 
-    pub(crate) fn lacks_house_bills(&self) -> bool {
+    /// Whether the house bills of a consolidated load are still missing.
+    pub fn lacks_house_bills(&self) -> bool {
         house_bills::are_missing(self.individual_declarations()) && !self.is_exercise()
     }
 
-    pub(crate) fn has_related_find(&self) -> bool {
+    /// Whether a find in a related container awaits an officer's review.
+    pub fn has_related_find(&self) -> bool {
         self.visit
             .related_find
             .as_ref()
             .is_some_and(|find| find.reviewed.is_none())
     }
 
-    pub(crate) fn left_unreleased(&self) -> bool {
+    /// Whether the container has left without a release.
+    pub fn left_unreleased(&self) -> bool {
         self.findings
             .iter()
             .any(|finding| finding.code == FindingCode::LeftUnreleased)

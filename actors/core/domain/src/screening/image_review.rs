@@ -13,7 +13,7 @@ use crate::sensing::evidence::Modality;
 pub use crate::screening::policy::image_review::ImageReviewPolicy;
 
 /// The maximum number of reviews assigned to an analyst: the one being read and the one queued after it.
-pub(crate) const ASSIGNED_REVIEWS_MAX: usize = 2;
+pub const ASSIGNED_REVIEWS_MAX: usize = 2;
 
 /// The maximum number of marks per reading.
 pub const MARKS_MAX: usize = 32;
@@ -188,7 +188,8 @@ pub struct ImageReview {
 canonical!(struct ImageReview { id, opened_at, task, readings, settled, outcome, overruled });
 
 impl ImageReview {
-    pub(crate) fn new(id: EntryNo, opened_at: Timestamp, task: Arc<ReviewTask>) -> Self {
+    /// Creates a review that nobody has read yet.
+    pub fn new(id: EntryNo, opened_at: Timestamp, task: Arc<ReviewTask>) -> Self {
         Self {
             id,
             opened_at,
@@ -217,7 +218,7 @@ impl ImageReview {
 
     /// Returns the combined verdict, or the round that still needs a reading. Two adverse readings skip arbitration, so
     /// that one person cannot overrule both.
-    pub(crate) fn combined_verdict(&self) -> Result<ImageVerdict, Round> {
+    pub fn combined_verdict(&self) -> Result<ImageVerdict, Round> {
         let is_clear = |reading: &ImageReading| reading.report.verdict == ImageVerdict::Clear;
         match Vec::from_iter(self.all_readings())[..] {
             [] => Err(Round::First),

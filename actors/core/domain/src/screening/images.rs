@@ -12,17 +12,19 @@ use crate::sensing::evidence::{DetectionCapability, Evidence, Modality, Weights}
 use crate::sensing::scan::{FileKind, Scan};
 
 /// The X-ray views of one scan or pass.
-pub(crate) struct Image {
-    pub(crate) source: ImageSource,
+pub struct Image {
+    /// Where the image comes from.
+    pub source: ImageSource,
     /// See [`ReviewTask::image`](crate::image_review::ReviewTask::image).
-    pub(crate) key: Digest,
-    pub(crate) views: Vec<(Modality, Digest)>,
+    pub key: Digest,
+    /// Its views, each with the digest of its readings.
+    pub views: Vec<(Modality, Digest)>,
     /// The scores of the scan's verdict, or `None` for a lane pass.
-    pub(crate) scores: Option<Weights>,
+    pub scores: Option<Weights>,
     /// The entry that recorded its evidence.
-    pub(crate) entry: EntryNo,
+    pub entry: EntryNo,
     /// When it was first recorded.
-    pub(crate) at: Timestamp,
+    pub at: Timestamp,
 }
 
 fn is_xray_view(evidence: &Evidence) -> bool {
@@ -40,7 +42,7 @@ pub(crate) fn is_from_defective_file(evidence: &Evidence) -> bool {
 
 /// Returns whether an image is unusable because of a faulty file or faulty strips (batches of image columns), rather
 /// than because of the load.
-pub(crate) fn is_defective(evidence: &Evidence) -> bool {
+pub fn is_defective(evidence: &Evidence) -> bool {
     let has_finding = |code: FindingCode| evidence.findings.iter().any(|item| item.finding.code == code);
     let is_inconclusive = evidence
         .final_step()
@@ -49,14 +51,15 @@ pub(crate) fn is_defective(evidence: &Evidence) -> bool {
         || (is_inconclusive && has_finding(FindingCode::ImageUnusable) && !has_finding(FindingCode::NotPenetrated))
 }
 
-pub(crate) fn xray_views<'a>(evidence: impl IntoIterator<Item = &'a Evidence>) -> Vec<(Modality, Digest)> {
+/// Returns the X-ray views among `evidence`, each with the digest of its readings.
+pub fn xray_views<'a>(evidence: impl IntoIterator<Item = &'a Evidence>) -> Vec<(Modality, Digest)> {
     let views = evidence.into_iter().filter(|item| is_xray_view(item));
     views.map(|item| (item.modality, item.digest)).collect()
 }
 
 /// Returns an image id that is the same in every inspection that records the scan. The digests of the stored files
 /// cannot serve as the id, because they differ between inspections.
-pub(crate) fn image_key(scan: &Scan) -> Digest {
+pub fn image_key(scan: &Scan) -> Digest {
     let files = scan.files.iter().filter(|file| file.kind == FileKind::Image);
     let sizes_and_fingerprint = (Vec::from_iter(files.map(|file| file.size)), scan.fingerprint);
     let container_position = ((scan.position, scan.containers), scan.setup.order);
@@ -107,7 +110,8 @@ impl Inspection {
         })
     }
 
-    pub(crate) fn shows_defective_image(&self, review: &ImageReview) -> bool {
+    /// Whether the review is of an image that is defective.
+    pub fn shows_defective_image(&self, review: &ImageReview) -> bool {
         // Only a scan that a lane recorded under cluster version 6 or later can replace an image, so reviews from
         // earlier versions are unaffected.
         self.scans.iter().any(|record| !record.scan.is_legacy())
@@ -120,7 +124,7 @@ impl Inspection {
 
     /// Returns whether the reviewed file is defective and has been replaced in the evidence by a later, good image with
     /// its own review.
-    pub(crate) fn is_reviewed_file_replaced(&self, review: &ImageReview) -> bool {
+    pub fn is_reviewed_file_replaced(&self, review: &ImageReview) -> bool {
         let is_replacement = |later: &ImageReview| {
             let ImageSource::Scan(id) = later.task.source else {
                 return false;
@@ -137,7 +141,8 @@ impl Inspection {
         self.blocking_reviews().next().is_some()
     }
 
-    pub(crate) fn blocking_reviews(&self) -> impl Iterator<Item = &ImageReview> {
+    /// Returns the unsettled reviews that the release depends on.
+    pub fn blocking_reviews(&self) -> impl Iterator<Item = &ImageReview> {
         self.image_reviews
             .iter()
             .filter(|review| review.settled.is_none() && self.release_depends_on(review))
@@ -146,7 +151,7 @@ impl Inspection {
     /// Returns whether the release depends on this review. A `DriveOn` review, which was opened for an already released
     /// container, matters only if the container is selected afterwards, because its image then serves as the required
     /// scan.
-    pub(crate) fn release_depends_on(&self, review: &ImageReview) -> bool {
+    pub fn release_depends_on(&self, review: &ImageReview) -> bool {
         if self.is_trial_image(review.task.source) {
             return false;
         }
@@ -178,7 +183,7 @@ impl Inspection {
 
     /// Returns whether an adverse `verdict` has had no follow-up, so that overruling it needs two officers. An
     /// examination counts as follow-up, as does a clear rescan of an unreadable image.
-    pub(crate) fn needs_follow_up(&self, verdict: ImageVerdict) -> bool {
+    pub fn needs_follow_up(&self, verdict: ImageVerdict) -> bool {
         let is_followed_up = |review: &ImageReview| {
             let settled_entry = review.settled.map(|(entry, _)| entry);
             let is_after_review_opened = |at: Timestamp| review.opened_at.millis_since(at) <= MAX_DEVICE_CLOCK_SKEW_MS;
@@ -204,7 +209,7 @@ impl Inspection {
     }
 
     /// Returns the images from completed passes and attached scans.
-    pub(crate) fn images(&self) -> impl Iterator<Item = Image> {
+    pub fn images(&self) -> impl Iterator<Item = Image> {
         let pass_before_rescan = self.second_look.as_ref().map(|rescan| rescan.after);
         let passes = pass_before_rescan
             .into_iter()
@@ -238,7 +243,8 @@ impl Inspection {
         })
     }
 
-    pub(crate) fn image_of_scan(&self, scan: &RecordedScan) -> Option<Image> {
+    /// Returns the X-ray image of a recorded scan, if it has one.
+    pub fn image_of_scan(&self, scan: &RecordedScan) -> Option<Image> {
         let mut recorded = scan
             .evidence
             .iter()

@@ -96,7 +96,8 @@ impl Stage {
 }
 
 impl Stage {
-    pub(crate) fn detail(self) -> Detail {
+    /// Returns the stage's name for use in a sentence.
+    pub fn detail(self) -> Detail {
         match self {
             Self::Announced => detail!("stage-announced"),
             Self::Profiled => detail!("stage-profiled"),
@@ -369,7 +370,7 @@ impl Inspection {
 
     /// Requires a review if a lane pass has a mandatory finding: one that needs an officer under every
     /// policy. Scans are skipped, because each scan's own verdict already includes such findings.
-    pub(crate) fn with_mandatory_findings(&self, mut verdict: Verdict) -> Verdict {
+    pub fn with_mandatory_findings(&self, mut verdict: Verdict) -> Verdict {
         let pass_evidence = self.evidence.iter().filter(|item| item.pass < FIRST_SCAN_PASS);
         let portal_alarm = pass_evidence
             .clone()
@@ -412,7 +413,7 @@ impl Inspection {
 
     /// Returns the modalities that the next pass must measure, sorted and deduplicated: the rescan's modality if one
     /// was granted, otherwise those that the policy requires.
-    pub(crate) fn required_modalities(&self, policy: &Policy) -> Vec<Modality> {
+    pub fn required_modalities(&self, policy: &Policy) -> Vec<Modality> {
         if let Some(rescan) = &self.second_look {
             return vec![rescan.with];
         }

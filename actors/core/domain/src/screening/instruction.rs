@@ -1,5 +1,5 @@
 //! The single instruction that a terminal has to follow for a container.
-//! [`Ledger::instruction`](crate::ledger::Ledger::instruction) derives it from the release gate.
+//! `Ledger::instruction` derives it from the release gate.
 
 use crate::base::id::LaneId;
 

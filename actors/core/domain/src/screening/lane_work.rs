@@ -29,25 +29,25 @@ const EXCUSED_ABSENCES: u32 = 3;
 pub struct LaneWork {
     /// The lane that the scheduler advised, and when. Reset when that lane delivers a scan record, or when the
     /// container is called up to a lane.
-    pub(crate) advised_lane: Option<(LaneId, Timestamp)>,
+    pub advised_lane: Option<(LaneId, Timestamp)>,
     /// The log entry and time of a rescan order. Cleared when the rescan completes or officers release or
     /// seize the container.
-    pub(crate) rescan_order: Option<(EntryNo, Timestamp)>,
-    pub(crate) completion: Option<Arc<EvidenceCompletion>>,
+    pub rescan_order: Option<(EntryNo, Timestamp)>,
+    pub completion: Option<Arc<EvidenceCompletion>>,
     /// Set when a new scan record invalidates a pending ruling. Only another ruling can then release the container
     /// (invariant P15).
-    pub(crate) needs_ruling: bool,
+    pub needs_ruling: bool,
     pub(crate) waived_scan: Option<Arc<WaivedScan>>,
     /// The due sensors that had not measured the container when officers released it.
     pub(crate) signed_off: Vec<Modality>,
     /// The time that a report states for the latest arrival. From cluster version 8.
-    pub(crate) stated_arrival: Option<Timestamp>,
+    pub stated_arrival: Option<Timestamp>,
     /// Earlier scans may show another load. From cluster version 8.
-    pub(crate) load_since: Option<Timestamp>,
+    pub load_since: Option<Timestamp>,
     /// When the container began to wait, and how many call-ups it has missed since. From cluster version 8.
     pub(crate) absences: Option<(Timestamp, u32)>,
     /// Present once a rule has given the container a priority or a deadline. From cluster version 8.
-    pub(crate) urgency: Option<AppliedUrgency>,
+    pub urgency: Option<AppliedUrgency>,
     /// The published call-up window. From cluster version 8.
     pub(crate) window: Option<CallUpWindow>,
 }
@@ -87,7 +87,7 @@ impl Canonical for LaneWork {
 /// The result of scoring late evidence or a rescan. The original conclusion is unchanged, because an inspection is
 /// concluded at most once (invariant P2).
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct EvidenceCompletion {
+pub struct EvidenceCompletion {
     /// Positions in [`Inspection::evidence`].
     pub(crate) evidence: Vec<u32>,
     /// The most severe tier among all such results since the last ruling, so that further rescans cannot lower it.
@@ -113,7 +113,7 @@ impl Inspection {
     }
 
     /// Returns whether the container may still be called up or advised to a lane for its first conclusion.
-    pub(crate) fn awaits_call_up(&self) -> bool {
+    pub fn awaits_call_up(&self) -> bool {
         self.is_waiting() && self.visit.lane_work.advised_lane.is_none()
     }
 
@@ -150,7 +150,7 @@ impl Inspection {
     }
 
     /// Returns the sensors for a rescan. An ordered one is a full scan, even if the selection required fewer sensors.
-    pub(crate) fn rescan_sensors(&self, policy: &Policy) -> Vec<Modality> {
+    pub fn rescan_sensors(&self, policy: &Policy) -> Vec<Modality> {
         if !self.has_rescan_order() {
             let required = self.required_gaps().map(|modality| policy.sensor_for(modality));
             return required.chain(self.missing_due_sensors()).collect();
@@ -166,13 +166,13 @@ impl Inspection {
     }
 
     /// Returns the tier from late evidence or rescans completed since the last ruling.
-    pub(crate) fn completed_evidence_tier(&self) -> Option<Tier> {
+    pub fn completed_evidence_tier(&self) -> Option<Tier> {
         let completion = self.visit.lane_work.completion.as_ref()?;
         (completion.prior_ruling_count as usize == self.adjudications.len()).then_some(completion.tier)
     }
 
     /// Returns whether the conclusion's only reasons are missing or faulty evidence.
-    pub(crate) fn was_held_only_for_missing_evidence(&self) -> bool {
+    pub fn was_held_only_for_missing_evidence(&self) -> bool {
         self.conclusion.as_ref().is_some_and(|conclusion| {
             let reasons = conclusion.verdict.without_outstanding_controls().reasons;
             reasons.iter().all(|reason| match reason {
@@ -188,7 +188,7 @@ impl Inspection {
     }
 
     /// Returns whether a late record could still resolve the case without an officer.
-    pub(crate) fn awaits_late_evidence(&self) -> bool {
+    pub fn awaits_late_evidence(&self) -> bool {
         self.is_undecided() && self.visit.lane_work.completion.is_none() && self.was_held_only_for_missing_evidence()
     }
 }

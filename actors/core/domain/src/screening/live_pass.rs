@@ -19,16 +19,20 @@ const BACKGROUND_TAG: u8 = 0x83;
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct PassFingerprints {
     /// False for a pass from before cluster version 7.
-    pub(crate) is_checked: bool,
-    pub(crate) image: Option<Fingerprint>,
-    pub(crate) counts: Option<Digest>,
-    pub(crate) sketch: Option<ImageSketch>,
+    pub is_checked: bool,
+    /// The fingerprint of the X-ray image.
+    pub image: Option<Fingerprint>,
+    /// The digest of the portal's counts.
+    pub counts: Option<Digest>,
+    /// The sketch of the image, for finding edited copies.
+    pub sketch: Option<ImageSketch>,
     /// See [`Scan::background_rate`].
-    pub(crate) background_rate: Option<u32>,
+    pub background_rate: Option<u32>,
 }
 
 impl PassFingerprints {
-    pub(crate) const NONE: Self = Self {
+    /// The fingerprints of a checked pass that had nothing to compare.
+    pub const NONE: Self = Self {
         is_checked: true,
         image: None,
         counts: None,
@@ -36,7 +40,8 @@ impl PassFingerprints {
         background_rate: None,
     };
 
-    pub(crate) fn of(scan: &Scan) -> Self {
+    /// Returns the fingerprints of a scan.
+    pub fn of(scan: &Scan) -> Self {
         Self {
             is_checked: true,
             image: scan.fingerprint,
@@ -46,12 +51,13 @@ impl PassFingerprints {
         }
     }
 
-    pub(crate) fn is_empty(&self) -> bool {
+    /// Whether there is nothing to compare with other passes.
+    pub fn is_empty(&self) -> bool {
         self.image.is_none() && self.counts.is_none() && self.background_rate.is_none()
     }
 
     /// Returns the record that the lane proposed for the pass.
-    pub(crate) fn to_scan(&self, lane: LaneId, pass: (InspectionNo, PassNo), equipment: &EquipmentId) -> Scan {
+    pub fn to_scan(&self, lane: LaneId, pass: (InspectionNo, PassNo), equipment: &EquipmentId) -> Scan {
         let mut scan = Scan::of_live_pass(lane, pass, equipment.clone(), self.image);
         scan.copy_clues.counts = self.counts;
         scan.copy_clues.sketch.clone_from(&self.sketch);
@@ -185,7 +191,7 @@ impl Scan {
 }
 
 /// Returns the id under which a pass is proposed. Repeat passes share one, because the ledger numbers them.
-pub(crate) fn live_pass_id(inspection: InspectionNo, pass: PassNo) -> Digest {
+pub fn live_pass_id(inspection: InspectionNo, pass: PassNo) -> Digest {
     Digest::of(&to_bytes(&(inspection, pass.min(FIRST_SCAN_PASS))))
 }
 

@@ -10,7 +10,7 @@ use crate::screening::inspection::Inspection;
 use crate::screening::scans::RecordedScan;
 
 /// Marks the detail of a finding as a change of the load. `moved_at` is the stated time of the move that showed it.
-pub(crate) fn as_load_change(change: Detail, moved_at: Option<Timestamp>) -> Detail {
+pub fn as_load_change(change: Detail, moved_at: Option<Timestamp>) -> Detail {
     detail!("load-may-differ", change, at_ms = moved_at.map(|at| at.0))
 }
 
@@ -51,7 +51,7 @@ impl Inspection {
     }
 
     /// Returns whether the conclusion, or the rescan after it, measured an earlier load, and no examination has followed.
-    pub(crate) fn was_decided_on_earlier_load(&self) -> bool {
+    pub fn was_decided_on_earlier_load(&self) -> bool {
         let completed = self.visit.lane_work.completion.as_ref().map(|item| &item.evidence);
         let used = completed.or(self.conclusion.as_ref().map(|item| &item.evidence));
         let used = used.into_iter().flatten();

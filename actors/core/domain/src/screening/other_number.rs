@@ -10,7 +10,7 @@ use crate::sensing::scan::{MISREAD_CHARS_MAX, text_distance};
 
 /// Returns the numbers of other containers that a camera read in place of the announced one. If it read that one too,
 /// the others may be on the same trailer.
-pub(crate) fn other_numbers(evidence: &Evidence) -> impl Iterator<Item = &str> {
+pub fn other_numbers(evidence: &Evidence) -> impl Iterator<Item = &str> {
     let findings = evidence.findings.iter().map(|item| &item.finding);
     findings.filter(|_| !has_read_own(evidence)).filter_map(other_number)
 }
@@ -49,7 +49,7 @@ fn other_number(finding: &Finding) -> Option<&str> {
 impl Inspection {
     /// Whether an earlier read of `number` has already needed an officer. One on a trial lane, of a trailer or in an
     /// aborted pass has not.
-    pub(crate) fn has_read_other_number(&self, number: &str) -> bool {
+    pub fn has_read_other_number(&self, number: &str) -> bool {
         let binding = self
             .scans
             .iter()

@@ -66,7 +66,7 @@ impl Inspection {
     }
 
     /// Returns the findings that give a notice of this scan the same radiation alarm, or none if it has no alarm.
-    pub(crate) fn radiation_findings(&self, recorded: &RecordedScan) -> Vec<Finding> {
+    pub fn radiation_findings(&self, recorded: &RecordedScan) -> Vec<Finding> {
         let evidence = self.scan_evidence(recorded);
         let findings = portal_findings(&evidence).chain(&recorded.scan.findings);
         let first = |code| findings.clone().find(|finding| finding.code == code).cloned();
@@ -131,7 +131,7 @@ pub(crate) fn parse_nuclides<'a>(findings: impl Iterator<Item = &'a Finding>) ->
 
 impl RadiationAlarm {
     /// Returns what was detected, as a phrase.
-    pub(crate) fn to_detail(&self) -> Detail {
+    pub fn to_detail(&self) -> Detail {
         let nuclides = Value::names(&self.nuclides);
         match (self.nuclides.is_empty(), self.neutrons) {
             (true, true) => detail!("radiation-source-neutrons"),

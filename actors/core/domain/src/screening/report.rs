@@ -55,7 +55,7 @@ impl ReportKind {
     }
 
     /// Returns whether the report concerns this port and was not refused.
-    pub(crate) fn is_accepted(self) -> bool {
+    pub fn is_accepted(self) -> bool {
         !matches!(self, Self::Elsewhere | Self::Refused)
     }
 
@@ -83,7 +83,8 @@ pub struct Report {
 canonical!(struct Report { kind, terminal, content, remark });
 
 impl Report {
-    pub(crate) fn from_announcement(announcement: &Announcement) -> Self {
+    /// Converts an announcement into a report with the same content.
+    pub fn from_announcement(announcement: &Announcement) -> Self {
         Self {
             kind: ReportKind::of(&announcement.manifest),
             terminal: announcement.terminal.clone(),
@@ -112,7 +113,7 @@ pub struct RecordedReport {
 canonical!(struct RecordedReport { report, source, at });
 
 /// The contents of the reports that are about this port, and were not refused.
-pub(crate) fn accepted_report_contents(reports: &[RecordedReport]) -> impl Iterator<Item = &PackedManifest> {
+pub fn accepted_report_contents(reports: &[RecordedReport]) -> impl Iterator<Item = &PackedManifest> {
     reports
         .iter()
         .filter(|entry| entry.report.kind.is_accepted())
@@ -120,7 +121,7 @@ pub(crate) fn accepted_report_contents(reports: &[RecordedReport]) -> impl Itera
 }
 
 /// Returns every value in a document that could be a bill of lading number, in any field.
-pub(crate) fn possible_bills(document: &PackedManifest) -> impl Iterator<Item = BillNo> {
+pub fn possible_bills(document: &PackedManifest) -> impl Iterator<Item = BillNo> {
     let routing = &document.routing;
     let descriptions = document.goods.iter().map(|item| &item.description);
     let texts = descriptions.chain(&document.seals).chain(&routing.details.vessels);
@@ -147,14 +148,14 @@ impl Inspection {
     }
 
     /// Returns all documents that were not refused.
-    pub(crate) fn accepted_documents(&self) -> impl Iterator<Item = &PackedManifest> {
+    pub fn accepted_documents(&self) -> impl Iterator<Item = &PackedManifest> {
         self.individual_declarations()
             .iter()
             .chain(accepted_report_contents(&self.reports))
     }
 
     /// Returns whether a known move is at least as recent as the move that `document` reports.
-    pub(crate) fn has_moved_since(&self, document: &PackedManifest) -> bool {
+    pub fn has_moved_since(&self, document: &PackedManifest) -> bool {
         let mut times = self
             .accepted_documents()
             .filter_map(|accepted| accepted.routing.details.moved_at);
@@ -182,7 +183,7 @@ impl Inspection {
     }
 
     /// Returns the latest refusal that has not been followed by an accepted document of the same format.
-    pub(crate) fn unresolved_refusal(&self) -> Option<&Report> {
+    pub fn unresolved_refusal(&self) -> Option<&Report> {
         let format = |report: &Report| report.content.document.as_ref().map(|entry| entry.format.clone());
         let mut accepted_formats = BTreeSet::new();
         let mut latest_first = self.reports.iter().rev().map(|entry| &*entry.report);

@@ -45,7 +45,7 @@ impl Canary {
 
     /// Like [`Self::selects`], for a container that is ready for its conclusion and was measured on `lanes`. The canary
     /// must cover them all.
-    pub(crate) fn selects_on_lanes(&self, run: EntryNo, case: &Inspection, lanes: &[LaneId]) -> bool {
+    pub fn selects_on_lanes(&self, run: EntryNo, case: &Inspection, lanes: &[LaneId]) -> bool {
         let is_covered = |lane| self.lanes.is_empty() || self.lanes.contains(lane);
         if lanes.is_empty() || case.is_exercise() || !lanes.iter().all(is_covered) {
             return false;
@@ -92,7 +92,7 @@ canonical!(struct FairnessCheck { containers, disparities });
 
 impl Requirements {
     /// Returns whether any requirement is weaker than in `before`.
-    pub(crate) fn is_weaker_than(&self, before: &Self) -> bool {
+    pub fn is_weaker_than(&self, before: &Self) -> bool {
         (before.evaluation && !self.evaluation)
             || (before.second_approver && !self.second_approver)
             || self.shadow_ms < before.shadow_ms
@@ -223,7 +223,7 @@ impl Inspection {
     }
 
     /// Returns the index in `self.evidence` of the evidence set's item with the same modality and readings.
-    pub(crate) fn matching_evidence_index(&self, evidence: &Evidence) -> Option<usize> {
+    pub fn matching_evidence_index(&self, evidence: &Evidence) -> Option<usize> {
         let mut positions = self.evidence_set().into_iter().map(|position| position as usize);
         positions.find(|position| {
             let recorded = &self.evidence[*position].evidence;

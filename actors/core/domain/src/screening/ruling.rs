@@ -14,7 +14,7 @@ pub use crate::screening::policy::four_eyes::FourEyesRule;
 pub const PENDING_RULING_TTL_MS: u64 = 8 * 3600 * 1000;
 
 /// The maximum duration of a reservation, in milliseconds.
-pub(crate) const MAX_RESERVATION_MS: u64 = 3600 * 1000;
+pub const MAX_RESERVATION_MS: u64 = 3600 * 1000;
 
 /// An officer's temporary lock on a case, which stops others from starting work on it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -81,7 +81,7 @@ impl Awaited {
     }
 
     /// Returns the other officer's ruling, which `officer` must adopt to concede a disagreement.
-    pub(crate) fn concession(&self, officer: &Principal) -> Option<Ruling> {
+    pub fn concession(&self, officer: &Principal) -> Option<Ruling> {
         match self {
             Self::Third { first, second, .. } if first.by == *officer => Some(second.ruling),
             Self::Third { first, second, .. } if second.by == *officer => Some(first.ruling),

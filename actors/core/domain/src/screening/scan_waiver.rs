@@ -7,7 +7,7 @@ use crate::screening::inspection::Inspection;
 use crate::sensing::evidence::Modality;
 
 /// The longest duration of a waiver.
-pub(crate) const HOURS_MAX: u32 = 72;
+pub const HOURS_MAX: u32 = 72;
 /// The maximum number of containers on a waiver's list.
 pub const CONTAINERS_MAX: usize = 1000;
 
@@ -53,10 +53,11 @@ pub struct ScanWaiver {
     /// When the proposal lapses or, once it is confirmed, the waiver ends.
     pub ends: Timestamp,
     /// Set by an early end, which must outlast a correction of the clock.
-    pub(crate) ended: bool,
-    pub(crate) revoked: bool,
+    pub ended: bool,
+    /// Whether the waiver was revoked.
+    pub revoked: bool,
     /// The visits that the listed containers had at the proposal, except those referred for a scan since.
-    pub(crate) visits: Vec<InspectionNo>,
+    pub visits: Vec<InspectionNo>,
 }
 
 canonical!(struct ScanWaiver { terms, proposed_by, reason, confirmed_by, ends, ended, revoked, visits });
@@ -84,7 +85,8 @@ impl ScanWaiver {
         self.ended || self.ends <= now
     }
 
-    pub(crate) fn end(&mut self, now: Timestamp) {
+    /// Ends the waiver at `now`, unless it has ended before.
+    pub fn end(&mut self, now: Timestamp) {
         (self.ended, self.ends) = (true, self.ends.min(now));
     }
 }

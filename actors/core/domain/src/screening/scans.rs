@@ -21,7 +21,7 @@ use crate::sensing::scan::Scan;
 pub const FIRST_SCAN_PASS: PassNo = PassNo(1001);
 /// The maximum time by which a scan may precede the arrival or ready time, in milliseconds. Allows for delays in
 /// reports and scanner links.
-pub(crate) const MAX_SCAN_LEAD_MS: u64 = 36 * 3600 * 1000;
+pub const MAX_SCAN_LEAD_MS: u64 = 36 * 3600 * 1000;
 /// No truck returns to a device for another pass within this time.
 const SAME_PASS_MS: u64 = 30_000;
 /// Like `MAX_SCAN_LEAD_MS`, for a scan made before an export's gate-in. It is stricter because the load can be changed
@@ -88,7 +88,7 @@ pub struct RecordedScan {
     /// The scan was found to belong to another container.
     pub detached: bool,
     /// This scan was captured before an officer requested a new scan.
-    pub(crate) before_referral: bool,
+    pub before_referral: bool,
     /// The suspicion that no officer has cleared; [`Tier::Release`] for none.
     pub suspicion: Tier,
 }
@@ -136,7 +136,8 @@ impl ScanFlaw {
         Catalogue::english().fixed_text(&self.detail())
     }
 
-    pub(crate) fn detail(self) -> Detail {
+    /// Returns the flaw's description.
+    pub fn detail(self) -> Detail {
         match self {
             Self::Detached => detail!("scan-flaw-detached"),
             Self::Copy => detail!("scan-flaw-copy"),
@@ -154,7 +155,7 @@ impl ScanFlaw {
 }
 
 /// Computes the verdict on one scan. `case` contains the scan's evidence and optionally the manifest's.
-pub(crate) fn judge_scan(policy: &Policy, scan: &Scan, case: &FusionCase<'_>, is_copy: bool) -> Verdict {
+pub fn judge_scan(policy: &Policy, scan: &Scan, case: &FusionCase<'_>, is_copy: bool) -> Verdict {
     let without_requirements = Policy {
         required: Vec::new(),
         ..policy.clone()
@@ -199,7 +200,7 @@ pub(crate) fn judge_scan(policy: &Policy, scan: &Scan, case: &FusionCase<'_>, is
 }
 
 /// Raises a scan's verdict to a review for a camera's mismatch, unless the policy has a rule for that.
-pub(crate) fn require_review_of_number(verdict: &mut Verdict) {
+pub fn require_review_of_number(verdict: &mut Verdict) {
     let (code, tier) = (FindingCode::OcrMismatch, Tier::Review);
     let is_known = |reason: &Reason| matches!(reason, Reason::Found { code: known, .. } if *known == code);
     if !verdict.reasons.iter().any(is_known) {
@@ -209,7 +210,7 @@ pub(crate) fn require_review_of_number(verdict: &mut Verdict) {
 }
 
 /// Sorts the reasons by descending severity and sets the verdict's tier from the first.
-pub(crate) fn rank_reasons(verdict: &mut Verdict) {
+pub fn rank_reasons(verdict: &mut Verdict) {
     verdict.reasons.retain(|reason| *reason != Reason::NothingAgainst);
     let worst_first = |a: &Reason, b: &Reason| b.tier().cmp(&a.tier()).then_with(|| a.cmp(b));
     verdict.reasons.sort_by(worst_first);
@@ -250,13 +251,13 @@ pub(super) fn supersedes(scan: &Evidence, pass: &Evidence) -> bool {
 
 impl RecordedScan {
     /// Returns whether this is an uploaded scan with no other reason for review.
-    pub(crate) fn is_clean_upload(&self) -> bool {
+    pub fn is_clean_upload(&self) -> bool {
         self.scan.uploader().is_some() && self.verdict.tier == Tier::Release && self.suspicion <= Tier::Review
     }
 
     /// Returns the suspicion after a reanalysis. Only the first declaration of goods can lower it, and only a new
     /// reason can raise it.
-    pub(crate) fn suspicion_after(&self, scan: &Scan, verdict: &Verdict, is_undecided: bool) -> Tier {
+    pub fn suspicion_after(&self, scan: &Scan, verdict: &Verdict, is_undecided: bool) -> Tier {
         let same_input = self.scan.reading_digests().eq(scan.reading_digests()) && self.scan.findings == scan.findings;
         if self.provisional && is_undecided && same_input && self.suspicion <= self.verdict.tier {
             return verdict.tier;
@@ -307,7 +308,7 @@ impl Inspection {
     }
 
     /// Returns whether officers released the container after an examination that found nothing.
-    pub(crate) fn is_released_after_examination(&self) -> bool {
+    pub fn is_released_after_examination(&self) -> bool {
         let last = self.adjudications.last().zip(self.targeting.examinations.last());
         self.stage == Stage::Released
             && self.targeting.examination_has_finds() == Some(false)
@@ -316,7 +317,7 @@ impl Inspection {
 
     /// Returns the suspicion from a new scan, ignoring reasons already known at the last examination. Radiation and
     /// `ALWAYS_SUSPICIOUS` findings are never ignored.
-    pub(crate) fn suspicion_beyond_examination(&self, evidence: &[Evidence], verdict: &Verdict) -> Tier {
+    pub fn suspicion_beyond_examination(&self, evidence: &[Evidence], verdict: &Verdict) -> Tier {
         let mut codes = evidence
             .iter()
             .flat_map(|source| &source.findings)
@@ -394,7 +395,7 @@ impl Inspection {
     }
 
     /// Returns a scan's sensor evidence, except what a copy has made void.
-    pub(crate) fn original_evidence<'a>(&'a self, scan: &RecordedScan) -> Vec<&'a Evidence> {
+    pub fn original_evidence<'a>(&'a self, scan: &RecordedScan) -> Vec<&'a Evidence> {
         let mut evidence = self.scan_evidence(scan);
         evidence.retain(|item| !scan.is_copied(item.modality));
         evidence
@@ -406,7 +407,7 @@ impl Inspection {
     }
 
     /// Returns whether a scan calls for an examination for a reason that does not rest on a copy.
-    pub(crate) fn calls_for_examination(&self, scan: &RecordedScan, policy: &Policy) -> bool {
+    pub fn calls_for_examination(&self, scan: &RecordedScan, policy: &Policy) -> bool {
         let is_open = scan.suspicion == Tier::Exam && !scan.detached && !scan.before_referral;
         if !is_open || scan.copy_of.is_none() {
             return is_open;
@@ -540,7 +541,7 @@ impl Inspection {
     }
 
     /// Returns the scans that can satisfy the selection.
-    pub(crate) fn usable_scans(&self) -> impl Iterator<Item = &RecordedScan> {
+    pub fn usable_scans(&self) -> impl Iterator<Item = &RecordedScan> {
         self.scans
             .iter()
             .filter(|recorded| !recorded.scan.is_legacy_repeat_pass() && self.flaw_of(recorded).is_none())
@@ -622,7 +623,7 @@ impl Inspection {
     }
 
     /// Returns whether an automatic release used a scan that is too old for the arrival time reported later.
-    pub(crate) fn is_released_on_outdated_scan(&self) -> bool {
+    pub fn is_released_on_outdated_scan(&self) -> bool {
         let is_automatic = self.stage == Stage::Released && self.adjudications.is_empty();
         // A scan of an earlier load has been repeated, or the container would not be released.
         let is_old = |scan| {
@@ -635,7 +636,7 @@ impl Inspection {
     }
 
     /// Returns the manifest's evidence, or `None` if it is outdated or no document has arrived.
-    pub(crate) fn current_manifest_evidence(&self) -> Option<&Evidence> {
+    pub fn current_manifest_evidence(&self) -> Option<&Evidence> {
         let evidence = self.manifest_evidence().filter(|_| !self.is_unannounced())?;
         (evidence.digest == self.manifest_digest()).then_some(evidence)
     }
@@ -660,7 +661,7 @@ impl Inspection {
 
     /// Returns whether excess mass may be due to a second container on the trailer: `recorded` is an overweight
     /// weighing attributed to one container, and the same lane later recorded two containers.
-    pub(crate) fn may_be_trailer_excess(&self, recorded: &RecordedScan) -> bool {
+    pub fn may_be_trailer_excess(&self, recorded: &RecordedScan) -> bool {
         let shows_trailer = |other: &RecordedScan| {
             other.scan.containers == 2
                 && other
@@ -752,7 +753,7 @@ impl Inspection {
     }
 
     /// Returns the sensors that the next scan requires and that no usable scan covers.
-    pub(crate) fn missing_sensors(&self, policy: &Policy) -> Vec<Modality> {
+    pub fn missing_sensors(&self, policy: &Policy) -> Vec<Modality> {
         let available = self.evidence_at(&self.usable_evidence());
         let mut missing = self.required_modalities(policy);
         missing.retain(|sensor| sensor.is_measured() && available.iter().all(|evidence| evidence.modality != *sensor));

@@ -8,7 +8,7 @@ mod state;
 pub use self::budget::{Budget, DailyCounts, RISK_WINDOW_LEN};
 pub use self::draw::Draw;
 pub use self::indicator::Indicator;
-pub(crate) use self::indicator::risk_with_indicators;
+pub use self::indicator::risk_with_indicators;
 pub use self::state::Targeting;
 pub use crate::screening::policy::{CERTAIN_PPM, SelectionPolicy, TraderHistory};
 
@@ -156,6 +156,17 @@ pub enum Ground {
     CarriedSuspicion(InspectionNo),
 }
 
+impl Ground {
+    /// Whether this is no suspicion.
+    pub fn is_routine(&self) -> bool {
+        use Ground::{Budget, Carried, Everything, NotChecked, Order, Random, Tie};
+        matches!(
+            self,
+            Everything | Order(_) | Budget | Tie | Random(_) | Carried(_) | NotChecked(_)
+        )
+    }
+}
+
 canonical!(enum Ground {
     1 => Everything, 2 => Rule(rule), 3 => RuleUnknown(rule), 4 => List(hit), 5 => Unscreened, 6 => Hold,
     7 => Random(channel), 8 => Risk(channel), 9 => Budget, 10 => Manifest, 11 => Referral(channel), 12 => Carried(inspection),
@@ -294,6 +305,16 @@ impl Selection {
             unscreened: self.grounds.contains(&Ground::Unscreened),
             unchecked: self.unchecked_partners().cloned().collect(),
         }
+    }
+
+    /// Whether this asks for at most a scan, and for no reason that is a suspicion.
+    pub fn is_routine(&self) -> bool {
+        !self.controls.review && !self.controls.examine && self.grounds.iter().all(Ground::is_routine)
+    }
+
+    /// Whether an order for scans is among the grounds.
+    pub fn has_order(&self) -> bool {
+        self.grounds.iter().any(|ground| matches!(ground, Ground::Order(_)))
     }
 }
 

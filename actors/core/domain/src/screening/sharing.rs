@@ -8,7 +8,7 @@ use crate::base::id::{Digest, ListName, Principal, Timestamp};
 use crate::screening::selection::DailyCounts;
 
 /// The maximum number of shares (shared watch lists). The same limit applies to partners.
-pub(crate) const SHARES_MAX: usize = 32;
+pub const SHARES_MAX: usize = 32;
 /// The maximum length of a share or partner name, in bytes.
 pub const NAME_MAX: usize = 48;
 /// The prefix of a partner's list name in watch-list hits.

@@ -68,7 +68,7 @@ impl Condition {
     }
 
     /// Evaluates the condition without allowing for line breaks in descriptions.
-    pub(crate) fn evaluate_literally(&self, inspection: &Inspection) -> Evaluation {
+    pub fn evaluate_literally(&self, inspection: &Inspection) -> Evaluation {
         evaluate::evaluate(&self.0, inspection, false)
     }
 }

@@ -11,11 +11,7 @@ use crate::sensing::evidence::{Evidence, ThreatFamily};
 use crate::sensing::scan::Scan;
 
 /// Returns whether a scan is a trial that reports neither a radiation alarm nor an analyst's suspicion.
-pub(crate) fn is_advisory<'a>(
-    scan: &'a Scan,
-    evidence: impl IntoIterator<Item = &'a Evidence>,
-    verdict: &Verdict,
-) -> bool {
+pub fn is_advisory<'a>(scan: &'a Scan, evidence: impl IntoIterator<Item = &'a Evidence>, verdict: &Verdict) -> bool {
     use FindingCode::{AnalystSuspicion, GammaAlarm, GammaUnexplained, NeutronAlarm};
     if !scan.clues.trial {
         return false;
@@ -45,7 +41,7 @@ impl Inspection {
 
     /// Returns whether an image comes from a trial lane. Nothing waits for its review, and only the verdict
     /// "suspicious" stops the container.
-    pub(crate) fn is_trial_image(&self, source: ImageSource) -> bool {
+    pub fn is_trial_image(&self, source: ImageSource) -> bool {
         matches!(source, ImageSource::Scan(id) if self.scan(id).is_some_and(|recorded| recorded.scan.clues.trial))
     }
 }

@@ -267,11 +267,11 @@ pub struct Visit {
     /// [`Inspection::routing`] combines both sources.
     pub(crate) reported: Option<Arc<Routing>>,
     /// The mass in the latest plan or report, in grams, unless that document is among the stored declarations.
-    pub(crate) planned_mass_g: Option<u64>,
+    pub planned_mass_g: Option<u64>,
     /// The latest arrival; `None` before arrival, and in ports that do not report arrivals.
     pub arrival: Option<Arrival>,
     /// The time and origin of the last arrival under a permit.
-    pub(crate) transferred: Option<(Timestamp, TerminalId)>,
+    pub transferred: Option<(Timestamp, TerminalId)>,
     /// The permit to move, until the container arrives.
     pub permit: Option<Arc<Permit>>,
     /// The stops that apply to the container.
@@ -283,9 +283,9 @@ pub struct Visit {
     /// The reason the visit ended, if no departure was reported.
     pub closure: Option<Arc<Closure>>,
     /// The status of the NQR check of the goods.
-    pub(crate) nqr: Option<NqrStatus>,
+    pub nqr: Option<NqrStatus>,
     /// Officers' measurements of the air in the container.
-    pub(crate) air: AirChecks,
+    pub air: AirChecks,
     /// The advised lane, requested rescan and late evidence. Opaque, and not part of the canonical encoding.
     pub lane_work: LaneWork,
 }
@@ -297,14 +297,14 @@ canonical!(struct Visit {
 /// The field of the finding that marks [`Inspection::has_carried_checks`].
 pub(crate) const CARRIED_CHECKS_FIELD: &str = "checks";
 /// The field of the finding that says that the release before a retracted exit took two officers.
-pub(crate) const TWO_OFFICERS_FIELD: &str = "officers";
+pub const TWO_OFFICERS_FIELD: &str = "officers";
 /// The field of the doubt that an alarm about a retracted exit raises.
-pub(crate) const RETRACTION_DOUBT_FIELD: &str = "exit";
+pub const RETRACTION_DOUBT_FIELD: &str = "exit";
 
 impl Inspection {
     /// Returns whether a release by an officer needs a second one, because the visit before a retracted exit has
     /// evidence that this visit's gate cannot read.
-    pub(crate) fn takes_two_after_retraction(&self) -> bool {
+    pub fn takes_two_after_retraction(&self) -> bool {
         self.findings.iter().any(|item| match item.code {
             FindingCode::ExitRetracted => item.field == TWO_OFFICERS_FIELD,
             FindingCode::ReleaseInDoubt => item.field == RETRACTION_DOUBT_FIELD,
@@ -313,7 +313,7 @@ impl Inspection {
     }
 
     /// Returns whether the visit follows a retracted exit, and relies on the controls of the visit that the exit ended.
-    pub(crate) fn has_carried_checks(&self) -> bool {
+    pub fn has_carried_checks(&self) -> bool {
         let mut findings = self.findings.iter();
         findings.any(|item| item.code == FindingCode::ExitRetracted && item.field == CARRIED_CHECKS_FIELD)
     }
@@ -347,7 +347,7 @@ impl Inspection {
     }
 
     /// Returns the mass in the latest plan or report, in grams.
-    pub(crate) fn planned_mass_g(&self) -> Option<u64> {
+    pub fn planned_mass_g(&self) -> Option<u64> {
         let mut plans = self
             .individual_declarations()
             .iter()
@@ -356,12 +356,12 @@ impl Inspection {
     }
 
     /// Returns whether the container was physically present at a terminal, gate, lane or examination.
-    pub(crate) fn was_physically_present(&self) -> bool {
+    pub fn was_physically_present(&self) -> bool {
         self.was_handled() || self.usable_scans().next().is_some()
     }
 
     /// Like `was_physically_present`, but ignores scans, because a scanner may be outside the gate.
-    pub(crate) fn was_handled(&self) -> bool {
+    pub fn was_handled(&self) -> bool {
         let moved = self.visit.arrival.is_some() || self.visit.is_in_transit();
         let examined = self.targeting.examination_has_finds().is_some()
             || self.visit.nqr.is_some()

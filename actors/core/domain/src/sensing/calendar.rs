@@ -146,7 +146,7 @@ impl LaneCalendar {
 
     /// Records that a person has opened or closed the lane, which ends the current period. A lane that is opened
     /// outside its hours stays open until they next end.
-    pub(crate) fn switch(&mut self, open: bool, now: Timestamp, offsets: &UtcOffsets) {
+    pub fn switch(&mut self, open: bool, now: Timestamp, offsets: &UtcOffsets) {
         self.switched_off = !open;
         self.periods.retain(|period| period.from > now);
         if open && !self.is_open(now, offsets) {

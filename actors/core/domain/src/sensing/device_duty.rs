@@ -7,7 +7,8 @@ use crate::sensing::evidence::Modality;
 
 /// The longest waiver, counted from its proposal. It covers a weekend, and can be renewed.
 pub const WAIVER_HOURS_MAX: u32 = 72;
-pub(crate) const HOUR_MS: u64 = 3_600_000;
+/// One hour, in milliseconds.
+pub const HOUR_MS: u64 = 3_600_000;
 
 /// A change to a device's duty.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -75,7 +76,7 @@ canonical!(struct DeviceDuty { optional, waived_until, proposal });
 impl DeviceDuty {
     /// Returns the duty without a waiver or proposal that has lapsed. One that ends more than [`WAIVER_HOURS_MAX`]
     /// ahead was dated by a wrong clock, and counts as lapsed.
-    pub(crate) fn at(&self, now: Timestamp) -> Self {
+    pub fn at(&self, now: Timestamp) -> Self {
         let is_current =
             |until: &Timestamp| now < *until && *until <= now.plus_millis(u64::from(WAIVER_HOURS_MAX) * HOUR_MS);
         Self {
@@ -85,7 +86,8 @@ impl DeviceDuty {
         }
     }
 
-    pub(crate) fn end_waiver(&mut self) {
+    /// Ends the waiver, and drops any proposed one.
+    pub fn end_waiver(&mut self) {
         (self.waived_until, self.proposal) = (None, None);
     }
 }

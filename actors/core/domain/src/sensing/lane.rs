@@ -132,7 +132,7 @@ impl LaneSpec {
 
     /// Returns whether a running pass can continue under `other`: the terminal, scheduling mode and devices must match,
     /// ignoring device keys.
-    pub(crate) fn is_pass_compatible_with(&self, other: &Self) -> bool {
+    pub fn is_pass_compatible_with(&self, other: &Self) -> bool {
         let devices = |spec: &Self| -> Vec<(DeviceId, DeviceKind)> {
             let devices = spec.devices.iter();
             devices.map(|device| (device.id.clone(), device.kind)).collect()

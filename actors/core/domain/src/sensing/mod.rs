@@ -4,7 +4,7 @@ pub mod barrier;
 pub mod calendar;
 pub(crate) mod custom;
 pub mod device_duty;
-pub(crate) mod device_mark;
+pub mod device_mark;
 pub(crate) mod device_reason;
 pub mod evidence;
 pub mod gas;

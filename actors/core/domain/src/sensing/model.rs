@@ -9,7 +9,7 @@ use crate::base::id::{Digest, InvalidId};
 /// The maximum model size, in bytes. A model is replicated in a single command and held in every replica's memory.
 pub const MODEL_BYTES_MAX: usize = 2 << 20;
 /// The maximum number of models per cluster.
-pub(crate) const MODELS_MAX: usize = 64;
+pub const MODELS_MAX: usize = 64;
 /// The byte offset of a model's name, which follows its kind and algorithm.
 const NAME_OFFSET: usize = 8;
 /// Training includes one of these substrings in a model's name if the data came from the simulator.

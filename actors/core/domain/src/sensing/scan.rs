@@ -258,7 +258,7 @@ impl Fingerprint {
     }
 
     /// Like [`Self::matches`], but close enough that no sketch has to confirm it.
-    pub(crate) fn matches_closely(&self, other: &Self) -> bool {
+    pub fn matches_closely(&self, other: &Self) -> bool {
         self.distance_either_way(other) <= MAX_UNCONFIRMED_DISTANCE
     }
 
@@ -437,7 +437,7 @@ impl Scan {
     }
 
     /// Returns the files with their raw-reading digests zeroed, because each visit's copy has a different digest.
-    pub(crate) fn normalised_files(&self) -> impl Iterator<Item = ScanFile> {
+    pub fn normalised_files(&self) -> impl Iterator<Item = ScanFile> {
         self.files.iter().map(|file| ScanFile {
             stored: file.stored.map(|digest| {
                 if file.kind.is_personal() {
@@ -451,13 +451,13 @@ impl Scan {
     }
 
     /// Returns whether both scans have the same image.
-    pub(crate) fn has_same_image_as(&self, other: &Self) -> bool {
+    pub fn has_same_image_as(&self, other: &Self) -> bool {
         let images = self.image_identity().zip(other.image_identity());
         images.is_some_and(|(own, other)| is_same_image(own, other))
     }
 
     /// Returns the fingerprint and the sketch, for [`is_same_image`].
-    pub(crate) fn image_identity(&self) -> Option<(&Fingerprint, Option<&ImageSketch>)> {
+    pub fn image_identity(&self) -> Option<(&Fingerprint, Option<&ImageSketch>)> {
         Some((self.fingerprint.as_ref()?, self.copy_clues.sketch.as_ref()))
     }
 
@@ -469,12 +469,12 @@ impl Scan {
     }
 
     /// Returns whether this is a notice of anything but a portal alarm on the lane that this container passed.
-    pub(crate) fn is_candidate_notice(&self) -> bool {
+    pub fn is_candidate_notice(&self) -> bool {
         self.has_finding(FindingCode::ScanUnassigned)
     }
 
     /// Returns whether this is a notice of a suspicious image or weighing from when this container passed.
-    pub(crate) fn is_notice_by_time(&self) -> bool {
+    pub fn is_notice_by_time(&self) -> bool {
         self.findings
             .iter()
             .filter_map(|item| item.facts.as_ref())
@@ -482,7 +482,7 @@ impl Scan {
     }
 
     /// Returns whether this is a notice of a scan that calls for an examination.
-    pub(crate) fn is_notice_for_examination(&self) -> bool {
+    pub fn is_notice_for_examination(&self) -> bool {
         let mut facts = self.findings.iter().filter_map(|item| item.facts.as_ref());
         facts.any(|facts| facts.get("examine") == Some(&Value::Flag(true)))
     }
@@ -521,16 +521,18 @@ impl Scan {
         self.findings.truncate(FINDINGS_MAX);
     }
 
-    pub(crate) fn is_damaged(&self) -> bool {
+    /// Whether the record was damaged.
+    pub fn is_damaged(&self) -> bool {
         self.has_finding(FindingCode::RecordDamaged)
     }
 
-    pub(crate) fn has_finding(&self, code: FindingCode) -> bool {
+    /// Whether the record has a finding with this code.
+    pub fn has_finding(&self, code: FindingCode) -> bool {
         self.findings.iter().any(|finding| finding.code == code)
     }
 
     /// Returns the container numbers found in the record's free text or path.
-    pub(crate) fn mentioned_numbers(&self) -> impl Iterator<Item = EquipmentId> {
+    pub fn mentioned_numbers(&self) -> impl Iterator<Item = EquipmentId> {
         let mentions = self
             .findings
             .iter()
@@ -540,7 +542,7 @@ impl Scan {
 
     /// Returns the smallest edit distance from `other` to the scanned number or any mentioned number. A mentioned
     /// number with a valid check digit is ignored unless it equals `other`.
-    pub(crate) fn edit_distance_to(&self, other: &EquipmentId) -> usize {
+    pub fn edit_distance_to(&self, other: &EquipmentId) -> usize {
         self.mentioned_numbers()
             .filter(|number| number == other || !number.findings().is_empty())
             .map(|number| edit_distance(&number, other))
@@ -555,7 +557,8 @@ impl Scan {
             && self.named == joined_placeholder_number(self.id, self.position)
     }
 
-    pub(crate) fn has_file(&self, kind: FileKind) -> bool {
+    /// Whether the record has a file of this kind.
+    pub fn has_file(&self, kind: FileKind) -> bool {
         self.files.iter().any(|file| file.kind == kind)
     }
 
@@ -587,29 +590,29 @@ pub fn placeholder_number(scan: Digest, position: u8) -> EquipmentId {
 /// Returns the [`Scan::named`] value for a record that had no container number and that its lane matched to a
 /// container. It is a placeholder with a position that no submitted record can have, so [`Scan::is_joined`] can
 /// recognise it.
-pub(crate) fn joined_placeholder_number(scan: Digest, position: u8) -> EquipmentId {
+pub fn joined_placeholder_number(scan: Digest, position: u8) -> EquipmentId {
     placeholder_number(scan, position.wrapping_add(CONTAINERS_MAX as u8))
 }
 
 /// Returns whether `text` is a [`joined_placeholder_number`].
-pub(crate) fn is_joined_placeholder(text: &EquipmentId) -> bool {
+pub fn is_joined_placeholder(text: &EquipmentId) -> bool {
     let position = text.as_str().chars().next_back().and_then(|digit| digit.to_digit(16));
     text.is_placeholder() && position.is_some_and(|position| position as usize >= CONTAINERS_MAX)
 }
 
 /// Returns whether `text` has the shape of a container number. Ignores the check digit, because a number with a wrong
 /// one may be real and announced later.
-pub(crate) fn is_container_number(text: &EquipmentId) -> bool {
+pub fn is_container_number(text: &EquipmentId) -> bool {
     text.findings()
         .iter()
         .all(|flaw| flaw.code != FindingCode::EquipmentIdShape)
 }
 
 /// A number is a likely misreading of another if at most this many characters differ.
-pub(crate) const MISREAD_CHARS_MAX: usize = 2;
+pub const MISREAD_CHARS_MAX: usize = 2;
 
 /// Returns the Levenshtein distance between two container numbers.
-pub(crate) fn edit_distance(left: &EquipmentId, right: &EquipmentId) -> usize {
+pub fn edit_distance(left: &EquipmentId, right: &EquipmentId) -> usize {
     text_distance(left.as_str(), right.as_str())
 }
 

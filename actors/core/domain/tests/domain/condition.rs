@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::command::ExternalBody;
-use portcullis_domain::health_alarms::{HostHealth, alarm_changes, host_and_lane_conditions};
 use portcullis_domain::id::{LaneId, NodeId};
 use portcullis_driver::{LedgerDriver, Version, build};
+use portcullis_ledger::health_alarms::{HostHealth, alarm_changes, host_and_lane_conditions};
 
 #[test]
 fn persistent_condition_raises_one_alarm_and_recovery_clears_it() {

@@ -7,11 +7,11 @@ use portcullis_domain::device_duty::DutyChange::{
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::{ClusterId, DeviceId, EntryNo};
 use portcullis_domain::lane::DeviceKind;
-use portcullis_domain::ledger::Scope;
 use portcullis_domain::outcome::RefusalReason::{InvalidArgument, OwnRuling, VersionNotActive, WrongStage};
 use portcullis_domain::scan::{ScannerSpec, sensor_device};
 use portcullis_domain::version::Version;
 use portcullis_driver::build;
+use portcullis_ledger::Scope;
 
 use crate::selection::port::{CommandResult, PASSIVE_LANE, Port, SCANNING_LANE};
 

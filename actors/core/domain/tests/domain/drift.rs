@@ -12,12 +12,12 @@ use portcullis_domain::fusion::{Reason, Verdict};
 use portcullis_domain::id::{InspectionNo, LaneId};
 use portcullis_domain::inspection::Ruling;
 use portcullis_domain::lane::{DeviceKind, LaneSpec};
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::outcome::{Answer, Refusal, RefusalReason};
 use portcullis_domain::placement::{ActorKey, shard_of};
 use portcullis_domain::policy::{DriftBaseline, Policy, Share, ShareBaseline, Tier, WeightBaseline};
 use portcullis_domain::version::Version;
 use portcullis_driver::{LedgerDriver, build};
+use portcullis_ledger::Ledger;
 
 const LANES: [LaneId; 2] = [LaneId(1), LaneId(2)];
 /// A healthy portal's mean nuclear weight, in milli-decibans.

@@ -7,8 +7,8 @@
 use portcullis_domain::codec::{Canonical, Reader, from_bytes, to_bytes};
 use portcullis_domain::command::{Command, CommandBody, ExternalBody};
 use portcullis_domain::id::Digest;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::version::{Rule, Version};
+use portcullis_ledger::Ledger;
 
 const COMMANDS: &[u8] = include_bytes!("../golden/first_release.commands");
 const RESULTS: &str = include_str!("../golden/first_release.results");

@@ -3,7 +3,6 @@
 
 use portcullis_domain::access::{Grant, Role};
 use portcullis_domain::alarm::AlarmKey;
-use portcullis_domain::audit::{Audit, AuditInvariant};
 use portcullis_domain::command::{ExternalBody, Revision, RolloutCommand, VisitCommand};
 use portcullis_domain::document::MessageReference;
 use portcullis_domain::event::Event;
@@ -14,12 +13,13 @@ use portcullis_domain::id::{Digest, SampleNo};
 use portcullis_domain::inspection::{Ruling, Stage};
 use portcullis_domain::manifest::{GoodsItem, Manifest};
 use portcullis_domain::outcome::{Answer, RefusalReason};
-use portcullis_domain::overdue::{Deadlines, alarm_changes};
 use portcullis_domain::selection::{Channel, SelectionPolicy};
 use portcullis_domain::targeting::Action;
 use portcullis_domain::version::Version;
 use portcullis_domain::visit::NqrStatus;
 use portcullis_driver::build;
+use portcullis_ledger::audit::{Audit, AuditInvariant};
+use portcullis_ledger::overdue::{Deadlines, alarm_changes};
 use proptest::prelude::*;
 
 use crate::documents::{cancel, cuscar, declare, gate_out, goods_document, stowage_plan};

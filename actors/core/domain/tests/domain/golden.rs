@@ -31,7 +31,6 @@ use portcullis_domain::id::{
 use portcullis_domain::inspection::{Adjudication, Ruling};
 use portcullis_domain::job::{JobChange, JobSpec};
 use portcullis_domain::lane::{DeviceKind, DeviceSpec, LaneSpec};
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::manifest::{Amount, Announcement, Document, GoodsItem, Manifest, Party, PartyRole, Personal};
 use portcullis_domain::model::Model;
 use portcullis_domain::placement::{ActorKey, shard_of};
@@ -43,6 +42,7 @@ use portcullis_domain::retention::{DeletionRule, Fate, Retention};
 use portcullis_domain::ruling::FirstRuling;
 use portcullis_domain::session::Login;
 use portcullis_domain::version::Version;
+use portcullis_ledger::Ledger;
 
 use crate::golden_events::golden_events;
 

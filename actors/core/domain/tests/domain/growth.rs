@@ -6,12 +6,12 @@ use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::{Modality, Weights};
 use portcullis_domain::id::LaneId;
 use portcullis_domain::inspection::Ruling;
-use portcullis_domain::ledger::{Ledger, RESPONSE_RETENTION_MS};
 use portcullis_domain::manifest::{Manifest, Party, PartyRole, Personal};
 use portcullis_domain::placement::ActorKey;
 use portcullis_domain::policy::Policy;
 use portcullis_domain::version::Version;
 use portcullis_driver::{LedgerDriver, build};
+use portcullis_ledger::{Ledger, RESPONSE_RETENTION_MS};
 
 const LANE: LaneId = LaneId(1);
 

@@ -19,7 +19,6 @@ use portcullis_domain::id::{
 };
 use portcullis_domain::inspection::{Inspection, Ruling, Stage};
 use portcullis_domain::lane::{DeviceKind, DeviceSpec, LaneSpec};
-use portcullis_domain::ledger::{ApplyResult, Ledger};
 use portcullis_domain::manifest::{Announcement, Document, GoodsItem, Manifest, Party, PartyRole, Personal};
 use portcullis_domain::model::Model;
 use portcullis_domain::placement::{ActorKey, shard_of};
@@ -27,6 +26,7 @@ use portcullis_domain::policy::{DriftBaseline, ManifestModel, Policy, Share, Sha
 use portcullis_domain::rescan::RescanPolicy;
 use portcullis_domain::ruling::FourEyesRule;
 use portcullis_domain::version::Version;
+use portcullis_ledger::{ApplyResult, Ledger};
 use proptest::prelude::*;
 
 /// The random input of one step: `(kind, target, variant, detail)`. `kind` selects the operation. In most operations,

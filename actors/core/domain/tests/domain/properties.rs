@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use portcullis_domain::audit::{Audit, AuditInvariant};
 use portcullis_domain::codec::{from_bytes, to_bytes};
 use portcullis_domain::command::{Command, CommandBody};
 use portcullis_domain::drift::ChartKey;
@@ -10,11 +9,12 @@ use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::fusion::FusionCase;
 use portcullis_domain::id::{EntryNo, InspectionNo};
 use portcullis_domain::inspection::Stage;
-use portcullis_domain::ledger::{Ledger, RESPONSE_RETENTION_MS};
 use portcullis_domain::merkle::{leaf_hash, root_of};
 use portcullis_domain::outcome::{Applied, Outcome, RefusalReason};
 use portcullis_domain::policy::Tier;
 use portcullis_domain::rebuilding::rebuild;
+use portcullis_ledger::audit::{Audit, AuditInvariant};
+use portcullis_ledger::{Ledger, RESPONSE_RETENTION_MS};
 use proptest::prelude::*;
 
 use crate::history::{History, histories};

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use portcullis_domain::audit::Audit;
 use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::id::EntryNo;
-use portcullis_domain::ledger::{CaseReplay, DrawVerifiedLeaf, Replay};
 use portcullis_domain::merkle::leaf_hash;
+use portcullis_ledger::audit::Audit;
+use portcullis_ledger::{CaseReplay, DrawVerifiedLeaf, Replay};
 
 /// Replays and audits the whole log. Then does the same for each of up to 20 cases, using an excerpt that holds only
 /// the entries of that case and the configuration entries.

@@ -5,7 +5,6 @@
 //! Checkpoints are the criteria that a candidate must meet before a canary run or its activation.
 
 use portcullis_domain::alarm::AlarmKey;
-use portcullis_domain::audit::Audit;
 use portcullis_domain::codec::to_bytes;
 use portcullis_domain::command::{ClusterCommand, Command, CommandBody, ExternalBody, RolloutCommand};
 use portcullis_domain::event::{Event, Leaf};
@@ -14,13 +13,14 @@ use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::fusion::{Reason, Verdict};
 use portcullis_domain::id::{Digest, EntryNo, LaneId, SampleNo};
 use portcullis_domain::inspection::{Ruling, Stage};
-use portcullis_domain::ledger::{Ending, Ledger, Run, UnmetCriterion};
 use portcullis_domain::outcome::RefusalReason::{self, CheckpointUnmet, InvalidArgument, OwnRuling, StalePlan};
 use portcullis_domain::policy::{Policy, SensorKind, Tier};
 use portcullis_domain::rollout::{Band, Canary, Comparison, Evaluation, FairnessCheck, Requirements, Side};
 use portcullis_domain::search::Disposition;
 use portcullis_domain::version::Version;
 use portcullis_driver::build;
+use portcullis_ledger::audit::Audit;
+use portcullis_ledger::{Ending, Ledger, Run, UnmetCriterion};
 
 use crate::golden::assert_strict_decoding;
 use crate::selection::port::{CommandResult, PASSIVE_LANE, Port, SCANNING_LANE, policy, refusal_reason};

@@ -23,9 +23,7 @@ use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::gate::Blocker;
 use portcullis_domain::id::{Digest, InspectionNo, Timestamp};
 use portcullis_domain::inspection::{Ruling, Stage};
-use portcullis_domain::ledger::ScanTarget;
 use portcullis_domain::manifest::Announcement;
-use portcullis_domain::overdue::{Deadlines, alarm_changes};
 use portcullis_domain::placement::ActorKey;
 use portcullis_domain::policy::{Coefficient, Tier};
 use portcullis_domain::scan::{Analysis, Fingerprint, ImageSetup, Origin, Scan, ScannerSpec};
@@ -33,6 +31,8 @@ use portcullis_domain::scans::ScanFlaw;
 use portcullis_domain::selection::{Channel, SelectionPolicy};
 use portcullis_domain::version::Version;
 use portcullis_driver::build;
+use portcullis_ledger::ScanTarget;
+use portcullis_ledger::overdue::{Deadlines, alarm_changes};
 use proptest::prelude::*;
 
 use crate::documents::{announcement, cuscar};

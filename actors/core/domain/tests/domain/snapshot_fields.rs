@@ -12,7 +12,6 @@ use portcullis_domain::id::{
 };
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::lane::Lane;
-use portcullis_domain::ledger::{Activation, DeviceMark, Ledger};
 use portcullis_domain::manifest::{Manifest, Party};
 use portcullis_domain::merkle::Frontier;
 use portcullis_domain::model::Model;
@@ -25,6 +24,7 @@ use portcullis_domain::roster::Enrolment;
 use portcullis_domain::ruling::{FirstRuling, RulingState};
 use portcullis_domain::session::Sessions;
 use portcullis_domain::version::Version;
+use portcullis_ledger::{Activation, DeviceMark, Ledger};
 
 /// The deduplication key of an external request.
 pub(crate) type RequestKey = [u8; 16];

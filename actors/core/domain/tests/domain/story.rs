@@ -21,7 +21,6 @@ use portcullis_domain::id::{
 };
 use portcullis_domain::inspection::{Inspection, Ruling, Stage};
 use portcullis_domain::lane::{DeviceKind, DeviceSpec, Lane, LaneSpec};
-use portcullis_domain::ledger::{ApplyResult, Ledger, LogEntry};
 use portcullis_domain::manifest::{Announcement, Document, GoodsItem, Manifest, Party, PartyRole, Personal};
 use portcullis_domain::model::Model;
 use portcullis_domain::outcome::{Answer, Outcome};
@@ -33,6 +32,7 @@ use portcullis_domain::policy::{
 use portcullis_domain::rebuilding::rebuild;
 use portcullis_domain::rescan::RescanPolicy;
 use portcullis_domain::version::Version;
+use portcullis_ledger::{ApplyResult, Ledger, LogEntry};
 
 mod transcript;
 

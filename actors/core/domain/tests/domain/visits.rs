@@ -25,7 +25,6 @@ use std::collections::BTreeSet;
 
 use portcullis_domain::access::{Grant, Role};
 use portcullis_domain::alarm::AlarmKey;
-use portcullis_domain::calls::{ClearanceProgress, vessel_calls};
 use portcullis_domain::codec::to_bytes;
 use portcullis_domain::command::{
     ClusterCommand, DocumentCommand, ExternalBody, Revision, TargetingCommand, VisitCommand,
@@ -36,16 +35,17 @@ use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::gate::Blocker;
 use portcullis_domain::id::InspectionNo;
 use portcullis_domain::inspection::{Ruling, Stage};
-use portcullis_domain::ledger::Scope;
 use portcullis_domain::manifest::{Announcement, GoodsItem, Manifest, Party, PartyRole, Personal};
 use portcullis_domain::outcome::{Answer, RefusalReason};
-use portcullis_domain::overdue::{Deadlines, alarm_changes};
 use portcullis_domain::packed::PackedManifest;
 use portcullis_domain::routing::{ArrivalMode, Bill, Direction, Routing, VesselCall};
 use portcullis_domain::selection::{Channel, SelectionPolicy};
 use portcullis_domain::targeting::{BinaryOp, Condition, Expr, Field, RuleSpec, UnaryOp};
 use portcullis_domain::version::Version;
 use portcullis_domain::visit::{Agency, Closure, Collector, IdentityCheck, NqrStatus, StopKey, StopTarget};
+use portcullis_ledger::Scope;
+use portcullis_ledger::calls::{ClearanceProgress, vessel_calls};
+use portcullis_ledger::overdue::{Deadlines, alarm_changes};
 use proptest::prelude::*;
 
 use crate::documents::{announcement, cuscar, goods_document, stowage_plan};

@@ -6,10 +6,10 @@ use portcullis_domain::command::{ClusterCommand, Command, ExternalBody, WebhookC
 use portcullis_domain::event::Leaf;
 use portcullis_domain::id::{ClusterId, Digest, EntryNo, Timestamp, WebhookName};
 use portcullis_domain::inspection::Stage;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::outcome::RefusalReason::{InvalidArgument, TooMany, UnknownWebhook};
 use portcullis_domain::version::Version;
 use portcullis_domain::webhook::{OVERLAP_MAX_MS, Progress, Suspension, Target, WEBHOOKS_MAX, Webhook};
+use portcullis_ledger::Ledger;
 
 use crate::golden::assert_strict_decoding;
 use crate::selection::port::{CommandResult, PASSIVE_LANE, Port};

@@ -1,13 +1,13 @@
 //! Encodes the details of events about roles, accounts and sessions.
 
-use portcullis_domain::event::{Event, events_outside};
+use portcullis_domain::event::Event;
 use portcullis_proto::v1::event::{self as pb_event, Details};
 
 use crate::access::encode_grant;
 use crate::announcement::encode_digest;
 use crate::user::encode_user_change;
 
-/// Encodes an event of the `Access` area. Returns `None` for other events.
+/// Encodes an event of the `Access` area that is not plain. Returns `None` for other events.
 pub(super) fn encode_details(event: &Event) -> Option<Details> {
     Some(match event {
         Event::RoleGranted { grant, reason } => Details::RoleGranted(pb_event::RoleGranted {
@@ -40,9 +40,6 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             ends_at_ms: expires_at.0,
             link: link.is_some(),
         }),
-        Event::SessionUsed { session } => Details::SessionUsed(pb_event::SessionUsed {
-            id: encode_digest(session),
-        }),
         Event::SessionsEnded { name, session, reason } => Details::SessionsEnded(pb_event::SessionsEnded {
             name: name.to_string(),
             id: session.as_ref().map(encode_digest).unwrap_or_default(),
@@ -54,6 +51,6 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             reason: reason.clone(),
         }),
         Event::UserChanged { name, change } => Details::UserChanged(encode_user_change(name, change)),
-        events_outside!(Access) => return None,
+        _ => return None,
     })
 }

@@ -1,17 +1,17 @@
 //! Encodes the details of events about alarms and drift charts.
 
 use portcullis_domain::alarm::AlarmKey;
-use portcullis_domain::event::{Event, events_outside};
+use portcullis_domain::event::Event;
 use portcullis_proto::v1::event::{self as pb_event, Details};
 
-use crate::audience::{Audience, WITHHELD_TEXT, is_confidential_alarm};
+use crate::audience::{Audience, WITHHELD_TEXT};
 use crate::detail::encode_detail;
 use crate::drift::encode_trend;
 use crate::vocabulary::{encode_modality, encode_sensor_kind};
 
-/// Encodes an event of the `Alarm` area. Returns `None` for other events.
+/// Encodes an event of the `Alarm` area that is not plain. Returns `None` for other events.
 pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Details> {
-    let is_withheld = |alarm: &AlarmKey| audience != Audience::Customs && is_confidential_alarm(alarm);
+    let is_withheld = |alarm: &AlarmKey| audience != Audience::Customs && alarm.is_confidential();
     let alarm_text = |alarm: &AlarmKey, text: &str| if is_withheld(alarm) { WITHHELD_TEXT } else { text }.to_owned();
     Some(match event {
         Event::DriftAlarmed { alarm } => Details::DriftAlarmed(pb_event::DriftAlarmed {
@@ -27,18 +27,10 @@ pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Detail
             since_ms: alarm.since.0,
             inspection: alarm.inspection.0,
         }),
-        Event::ChartReset { chart, lane, reason } => Details::ChartReset(pb_event::ChartReset {
-            chart: chart.to_string(),
-            lane: lane.map(|lane| lane.0),
-            reason: reason.clone(),
-        }),
         Event::AlarmRaised { alarm, detail, facts } => Details::AlarmRaised(pb_event::AlarmRaised {
             alarm: alarm.to_string(),
             detail: alarm_text(alarm, detail),
             facts: facts.as_ref().filter(|_| !is_withheld(alarm)).map(encode_detail),
-        }),
-        Event::AlarmCleared { alarm } => Details::AlarmCleared(pb_event::AlarmCleared {
-            alarm: alarm.to_string(),
         }),
         Event::AlarmAcknowledged { alarm, reason } => Details::AlarmAcknowledged(pb_event::AlarmAcknowledged {
             alarm: alarm.to_string(),
@@ -51,6 +43,6 @@ pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Detail
         }),
         Event::MailConfigured { recipients, .. } => Details::MailConfigured(crate::mail::encode_event(recipients)),
         Event::MailSent { recipients, .. } => Details::MailSent(crate::mail::encode_event(recipients)),
-        events_outside!(Alarm) => return None,
+        _ => return None,
     })
 }

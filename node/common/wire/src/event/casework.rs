@@ -1,12 +1,12 @@
 //! Encodes the details of events about notes, reassignments, rejected requests and the safety instruction.
 
-use portcullis_domain::event::{Event, events_outside};
+use portcullis_domain::event::Event;
 use portcullis_proto::v1::event::{self as pb_event, Details};
 
 use crate::announcement::encode_digest;
 use crate::casework::encode_mark;
 
-/// Encodes an event of the `Casework` area. Returns `None` for other events.
+/// Encodes an event of the `Casework` area that is not plain. Returns `None` for other events.
 pub(super) fn encode_details(event: &Event) -> Option<Details> {
     Some(match event {
         Event::NoteAdded {
@@ -20,29 +20,6 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             text_sha256: text.as_ref().map(encode_digest).unwrap_or_default(),
             mark: mark.map(encode_mark),
         }),
-        Event::NoteRetracted {
-            inspection,
-            equipment,
-            note,
-        } => Details::NoteRetracted(pb_event::NoteRetracted {
-            inspection: inspection.0,
-            equipment_id: equipment.to_string(),
-            note: note.0,
-        }),
-        Event::Reassigned {
-            inspection,
-            equipment,
-            to,
-            ends: expires_at,
-        } => Details::Reassigned(pb_event::Reassigned {
-            inspection: inspection.0,
-            equipment_id: equipment.to_string(),
-            to: to.as_ref().map(ToString::to_string).unwrap_or_default(),
-            ends_at_ms: expires_at.0,
-        }),
-        Event::SafetyInstructionSet { text } => {
-            Details::SafetyInstructionSet(pb_event::SafetyInstructionSet { text: text.clone() })
-        }
         Event::RequestRejected {
             inspection,
             equipment,
@@ -57,8 +34,6 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             requested_by: requester.to_string(),
             reason: reason.clone(),
         }),
-        Event::OfficeNamed { name } => Details::OfficeNamed(pb_event::OfficeNamed { name: name.clone() }),
-        Event::ManifestsSet { received } => Details::ManifestsSet(pb_event::ManifestsSet { received: *received }),
-        events_outside!(Casework) => return None,
+        _ => return None,
     })
 }

@@ -1,6 +1,6 @@
 //! Encodes the details of events about examinations.
 
-use portcullis_domain::event::{Event, events_outside};
+use portcullis_domain::event::Event;
 use portcullis_domain::examination::Find;
 use portcullis_proto::v1::event::{self as pb_event, Details};
 
@@ -8,7 +8,7 @@ use crate::announcement::encode_digest;
 use crate::examination::{encode_amount, encode_subcategory};
 use crate::vocabulary::{encode_custom_family, encode_family};
 
-/// Encodes an event of the `Examination` area. Returns `None` for other events.
+/// Encodes an event of the `Examination` area that is not plain. Returns `None` for other events.
 pub(super) fn encode_details(event: &Event) -> Option<Details> {
     Some(match event {
         Event::ExaminationRecorded {
@@ -34,16 +34,7 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             duty: examination.duty().map(encode_amount),
             fines: examination.fines().map(encode_amount),
         }),
-        Event::PhotoAdded {
-            inspection,
-            equipment,
-            photo,
-        } => Details::PhotoAdded(pb_event::PhotoAdded {
-            inspection: inspection.0,
-            equipment_id: equipment.to_string(),
-            photo_sha256: encode_digest(photo),
-        }),
-        events_outside!(Examination) => return None,
+        _ => return None,
     })
 }
 

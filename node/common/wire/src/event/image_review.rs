@@ -1,13 +1,13 @@
 //! Encodes the details of events about image reviews.
 
-use portcullis_domain::event::{Event, events_outside};
+use portcullis_domain::event::Event;
 use portcullis_domain::id::EntryNo;
 use portcullis_proto::v1::event::{self as pb_event, Details};
 
 use crate::inspection::image_reviews::{encode_image_verdict, encode_round};
 
-/// Encodes an event of the `ImageReview` area, or returns `None` for other events. Omits the analyst's report, so that
-/// a second analyst cannot see the first analyst's verdict.
+/// Encodes an event of the `ImageReview` area that is not plain, or returns `None` for other events. Omits the
+/// analyst's report, so that a second analyst cannot see the first analyst's verdict.
 pub(super) fn encode_details(entry: EntryNo, event: &Event) -> Option<Details> {
     Some(match event {
         Event::ImageReviewOpened {
@@ -22,10 +22,6 @@ pub(super) fn encode_details(entry: EntryNo, event: &Event) -> Option<Details> {
             ground: task.ground.as_str().to_owned(),
             revokes: *revokes_release,
         }),
-        Event::DutyStarted { analyst, terminals } => Details::DutyStarted(pb_event::DutyStarted {
-            analyst: analyst.to_string(),
-            terminals: terminals.iter().map(ToString::to_string).collect(),
-        }),
         Event::DutyEnded {
             analyst,
             cause,
@@ -34,10 +30,6 @@ pub(super) fn encode_details(entry: EntryNo, event: &Event) -> Option<Details> {
             analyst: analyst.to_string(),
             cause: cause.as_str().to_owned(),
             returned: requeued_reviews.iter().map(|review| review.0).collect(),
-        }),
-        Event::ImageAllocated { review, analyst } => Details::ImageAllocated(pb_event::ImageAllocated {
-            review: review.0,
-            analyst: analyst.to_string(),
         }),
         Event::ImageRead {
             inspection,
@@ -64,6 +56,6 @@ pub(super) fn encode_details(entry: EntryNo, event: &Event) -> Option<Details> {
             outcome: encode_image_verdict(*outcome).into(),
             stage: stage.map_or("", |stage| stage.as_str()).to_owned(),
         }),
-        events_outside!(ImageReview) => return None,
+        _ => return None,
     })
 }

@@ -1,26 +1,18 @@
 //! Encodes the details of events about lanes.
 
-use portcullis_domain::event::{Event, events_outside};
+use portcullis_domain::event::Event;
 use portcullis_proto::v1::event::{self as pb_event, Details};
 
 use crate::calendar::encode_calendar_change;
 use crate::device_duty::encode_duty_change;
 use crate::lane::encode_lane_spec;
 
-/// Encodes an event of the `Lane` area. Returns `None` for other events.
+/// Encodes an event of the `Lane` area that is not plain. Returns `None` for other events.
 pub(super) fn encode_details(event: &Event) -> Option<Details> {
     Some(match event {
         Event::LaneDefined { spec } => Details::LaneDefined(pb_event::LaneDefined {
             definition: Some(encode_lane_spec(spec)),
         }),
-        Event::LaneOpened { lane } => Details::LaneOpened(pb_event::LaneOpened { lane: lane.0 }),
-        Event::LaneClosed { lane } => Details::LaneClosed(pb_event::LaneClosed { lane: lane.0 }),
-        Event::LaneSwitched { lane, open, reason } => Details::LaneSwitched(pb_event::LaneSwitched {
-            lane: lane.0,
-            open: *open,
-            reason: reason.clone(),
-        }),
-        Event::LaneRemoved { lane } => Details::LaneRemoved(pb_event::LaneRemoved { lane: lane.0 }),
         Event::DeviceDutyChanged {
             lane,
             device,
@@ -45,12 +37,6 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
                     }),
             ),
         }),
-        Event::ServiceStandardSet { terminal, standard_ms } => {
-            Details::ServiceStandardSet(pb_event::ServiceStandardSet {
-                terminal: terminal.to_string(),
-                standard_ms: *standard_ms,
-            })
-        }
-        events_outside!(Lane) => return None,
+        _ => return None,
     })
 }

@@ -1,23 +1,14 @@
 //! Encodes the details of events about lane suggestions, ordered rescans and late evidence.
 
-use portcullis_domain::event::{Event, Leaf, events_outside};
+use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::id::EntryNo;
 use portcullis_proto::v1::event::{self as pb_event, Details};
 
 use crate::inspection::scans::encode_verdict;
 
-/// Encodes an event of the `LaneWork` area. Returns `None` for other events.
+/// Encodes an event of the `LaneWork` area that is not plain. Returns `None` for other events.
 pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
     Some(match &leaf.event {
-        Event::LaneAdvised {
-            inspection,
-            equipment,
-            lane,
-        } => Details::LaneAdvised(pb_event::LaneAdvised {
-            inspection: inspection.0,
-            equipment_id: equipment.to_string(),
-            lane: lane.map(|lane| lane.0),
-        }),
         Event::CallUpWindowSet {
             inspection,
             equipment,
@@ -27,24 +18,6 @@ pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
             equipment_id: equipment.to_string(),
             from_ms: window.map(|window| window.from.0),
             until_ms: window.map(|window| window.until.0),
-        }),
-        Event::ChecksChanged {
-            inspection,
-            equipment,
-            released,
-        } => Details::ChecksChanged(pb_event::ChecksChanged {
-            inspection: inspection.0,
-            equipment_id: equipment.to_string(),
-            released: *released,
-        }),
-        Event::RescanOrdered {
-            inspection,
-            equipment,
-            reason,
-        } => Details::RescanOrdered(pb_event::RescanOrdered {
-            inspection: inspection.0,
-            equipment_id: equipment.to_string(),
-            reason: reason.clone(),
         }),
         Event::EvidenceCompleted {
             inspection,
@@ -58,6 +31,6 @@ pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
             equipment_id: equipment.to_string(),
             verdict: Some(encode_verdict(verdict, *policy, evidence.clone(), (entry, leaf.at))),
         }),
-        events_outside!(LaneWork) => return None,
+        _ => return None,
     })
 }

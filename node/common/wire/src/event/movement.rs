@@ -1,7 +1,7 @@
 //! Encodes the details of events about arrivals, permits to move, collectors (those who pick up a container) and closed
 //! visits.
 
-use portcullis_domain::event::{Event, events_outside};
+use portcullis_domain::event::Event;
 use portcullis_proto::v1::event::{self as pb_event, Details};
 
 use crate::air::encode_gases;
@@ -9,7 +9,8 @@ use crate::audience::Audience;
 use crate::routing::{encode_arrival, encode_routing};
 use crate::visit::{encode_closure, encode_collector, encode_nqr_status};
 
-/// Encodes an event of the `Movement` area with the fields that `audience` may see. Returns `None` for other events.
+/// Encodes an event of the `Movement` area that is not plain, with the fields that `audience` may see. Returns `None`
+/// for other events.
 pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Details> {
     let for_customs = |reason: &String| match audience {
         Audience::Customs => reason.clone(),
@@ -77,15 +78,6 @@ pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Detail
             equipment_id: equipment.to_string(),
             status: encode_nqr_status(*status).into(),
         }),
-        Event::MoveStarted {
-            inspection,
-            equipment,
-            gate,
-        } => Details::MoveStarted(pb_event::MoveStarted {
-            inspection: inspection.0,
-            equipment_id: equipment.to_string(),
-            gate: gate.clone(),
-        }),
         Event::Collected {
             inspection,
             equipment,
@@ -106,15 +98,6 @@ pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Detail
             closure: Some(encode_closure(audience, closure)),
             cleared: *was_free_to_leave,
         }),
-        Event::ExitRetracted {
-            inspection,
-            equipment,
-            reason,
-        } => Details::ExitRetracted(pb_event::ExitRetracted {
-            inspection: inspection.0,
-            equipment_id: equipment.to_string(),
-            reason: reason.clone(),
-        }),
         Event::SelectionCarriedOver {
             inspection,
             equipment,
@@ -127,6 +110,6 @@ pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Detail
             earlier_inspection: earlier.0,
             checked: *checked,
         }),
-        events_outside!(Movement) => return None,
+        _ => return None,
     })
 }

@@ -1,11 +1,11 @@
 //! Encodes the details of events about pilot deployments.
 
-use portcullis_domain::event::{Event, events_outside};
+use portcullis_domain::event::Event;
 use portcullis_proto::v1::event::{self as pb_event, Details};
 
 use crate::pilot::encode_outcome;
 
-/// Encodes an event of the `Pilot` area. Returns `None` for other events.
+/// Encodes an event of the `Pilot` area that is not plain. Returns `None` for other events.
 pub(super) fn encode_details(event: &Event) -> Option<Details> {
     Some(match event {
         // A reference result is the outcome of the port's existing process, with which the pilot is compared.
@@ -18,10 +18,6 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             equipment_id: equipment.to_string(),
             outcome: encode_outcome(*outcome).into(),
         }),
-        Event::ObservationEnded { inspection, equipment } => Details::ObservationEnded(pb_event::ObservationEnded {
-            inspection: inspection.0,
-            equipment_id: equipment.to_string(),
-        }),
-        events_outside!(Pilot) => return None,
+        _ => return None,
     })
 }

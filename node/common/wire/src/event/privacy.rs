@@ -1,25 +1,16 @@
 //! Encodes the details of events about the erasure and retention of personal data.
 
-use portcullis_domain::event::{Event, events_outside};
+use portcullis_domain::event::Event;
 use portcullis_domain::privacy::Record;
 use portcullis_proto::v1::event::{self as pb_event, Details};
 
 use crate::announcement::encode_digest;
 
-/// Encodes an event of the `Privacy` area. Returns `None` for other events.
+/// Encodes an event of the `Privacy` area that is not plain. Returns `None` for other events.
 pub(super) fn encode_details(event: &Event) -> Option<Details> {
     Some(match event {
         Event::PersonalDataErased { records, reason } => Details::PersonalDataErased(pb_event::PersonalDataErased {
             records: records.iter().map(encode_record).collect(),
-            reason: reason.clone(),
-        }),
-        Event::LegalHoldSet {
-            inspection,
-            held,
-            reason,
-        } => Details::LegalHoldSet(pb_event::LegalHoldSet {
-            inspection: inspection.0,
-            held: *held,
             reason: reason.clone(),
         }),
         Event::PrivacyRetentionSet { retention, reason } => {
@@ -30,7 +21,7 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
                 reason: reason.clone(),
             })
         }
-        events_outside!(Privacy) => return None,
+        _ => return None,
     })
 }
 

@@ -1,13 +1,13 @@
 //! Encodes the details of events about reports, standing permits, withdrawals and deliveries.
 
-use portcullis_domain::event::{Event, events_outside};
+use portcullis_domain::event::Event;
 use portcullis_proto::v1::event::{self as pb_event, Details};
 
 use crate::audience::Audience;
 use crate::inspection::reports::encode_report;
 use crate::visit::encode_cause;
 
-/// Encodes an event of the `Reconciliation` area. Returns `None` for other events.
+/// Encodes an event of the `Reconciliation` area that is not plain. Returns `None` for other events.
 pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Details> {
     Some(match event {
         Event::Reported {
@@ -64,10 +64,6 @@ pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Detail
             cause: Some(encode_cause(cause)),
             stage: stage.map_or("", |stage| stage.as_str()).to_owned(),
         }),
-        Event::DeliveryConfirmed { terminal, log_size } => Details::DeliveryConfirmed(pb_event::DeliveryConfirmed {
-            terminal: terminal.to_string(),
-            log_size: *log_size,
-        }),
-        events_outside!(Reconciliation) => return None,
+        _ => return None,
     })
 }

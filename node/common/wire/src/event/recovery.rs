@@ -1,18 +1,13 @@
 //! Encodes the details of events about disaster recovery.
 
-use portcullis_domain::event::{Event, events_outside};
+use portcullis_domain::event::Event;
 use portcullis_proto::v1::event::{self as pb_event, Details};
 
 use crate::recovery::encode_lost_entry;
 
-/// Encodes an event of the `Recovery` area. Returns `None` for other events.
+/// Encodes an event of the `Recovery` area that is not plain. Returns `None` for other events.
 pub(super) fn encode_details(event: &Event) -> Option<Details> {
     Some(match event {
-        Event::RecoveryStarted { former, size, until } => Details::RecoveryStarted(pb_event::RecoveryStarted {
-            former_cluster_id: former.to_string(),
-            restored_log_size: *size,
-            restored_until_ms: until.0,
-        }),
         Event::RecoveryReported {
             lost,
             completes: fully_reported_terminal,
@@ -22,9 +17,6 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
                 .as_ref()
                 .map(ToString::to_string)
                 .unwrap_or_default(),
-        }),
-        Event::ScannerCaughtUp { scanner } => Details::ScannerCaughtUp(pb_event::ScannerCaughtUp {
-            scanner: scanner.to_string(),
         }),
         Event::RecoveryConfirmed {
             reason,
@@ -45,6 +37,6 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             inspection: inspection.0,
             equipment_id: equipment.to_string(),
         }),
-        events_outside!(Recovery) => return None,
+        _ => return None,
     })
 }

@@ -1,11 +1,11 @@
 //! Encodes the details of events about the retention and replication of raw readings.
 
-use portcullis_domain::event::{Event, events_outside};
+use portcullis_domain::event::Event;
 use portcullis_proto::v1::event::{self as pb_event, Details};
 
 use crate::retention::encode_retention;
 
-/// Encodes an event of the `Retention` area. Returns `None` for other events.
+/// Encodes an event of the `Retention` area that is not plain. Returns `None` for other events.
 pub(super) fn encode_details(event: &Event) -> Option<Details> {
     Some(match event {
         Event::RetentionSet { rules, reason } => Details::RetentionSet(pb_event::RetentionSet {
@@ -24,10 +24,6 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             inspections: inspections.iter().map(|no| no.0).collect(),
             archived: *archived,
         }),
-        Event::CopiesSet { copies, reason } => Details::CopiesSet(pb_event::CopiesSet {
-            copies: (*copies).into(),
-            reason: reason.clone(),
-        }),
-        events_outside!(Retention) => return None,
+        _ => return None,
     })
 }

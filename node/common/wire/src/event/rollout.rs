@@ -1,6 +1,6 @@
 //! Encodes the details of events about observe-only lanes and candidate policies.
 
-use portcullis_domain::event::{Event, Leaf, events_outside};
+use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::id::{EntryNo, PassNo};
 use portcullis_domain::rollout::Side;
 use portcullis_proto::v1::event::{self as pb_event, Details};
@@ -11,34 +11,17 @@ use crate::inspection::encode_evidence;
 use crate::policy::encode_policy_for;
 use crate::rollout::{encode_canary, encode_comparison, encode_evaluation, encode_fairness, encode_requirements};
 
-/// Encodes an event of the `Rollout` area. Returns `None` for other events.
+/// Encodes an event of the `Rollout` area that is not plain. Returns `None` for other events.
 pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf, audience: Audience) -> Option<Details> {
     Some(match &leaf.event {
-        Event::LaneModeSet {
-            lane,
-            observe_only,
-            reason,
-        } => Details::LaneModeSet(pb_event::LaneModeSet {
-            lane: lane.0,
-            observe_only: *observe_only,
-            reason: reason.clone(),
-        }),
         Event::PolicyProposed { policy, evaluation } => Details::PolicyProposed(pb_event::PolicyProposed {
             policy: Some(encode_policy_for(audience, policy)),
             policy_sha256: encode_digest(&policy.digest()),
             evaluation: evaluation.as_ref().map(encode_evaluation),
         }),
-        Event::PolicyApproved { policy, reason } => Details::PolicyApproved(pb_event::PolicyApproved {
-            policy_sha256: encode_digest(policy),
-            reason: reason.clone(),
-        }),
         Event::RolloutStarted { policy, canary, reason } => Details::RolloutStarted(pb_event::RolloutStarted {
             policy_sha256: encode_digest(policy),
             canary: canary.as_ref().map(encode_canary),
-            reason: reason.clone(),
-        }),
-        Event::RolloutStopped { policy, reason } => Details::RolloutStopped(pb_event::RolloutStopped {
-            policy_sha256: encode_digest(policy),
             reason: reason.clone(),
         }),
         Event::ShadowCompared { policy, comparisons } => Details::ShadowCompared(pb_event::ShadowCompared {
@@ -81,6 +64,6 @@ pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf, audience: Audience) ->
                 reason: reason.clone(),
             })
         }
-        events_outside!(Rollout) => return None,
+        _ => return None,
     })
 }

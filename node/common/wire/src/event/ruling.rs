@@ -1,15 +1,14 @@
 //! Encodes the details of events about officers' rulings.
 
-use portcullis_domain::event::{Event, events_outside};
+use portcullis_domain::event::Event;
 use portcullis_domain::ruling::FirstRuling;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::event::{self as pb_event, Details};
 
-use crate::announcement::encode_digest;
 use crate::inspection::encode_adjudication;
 use crate::vocabulary::encode_ruling;
 
-/// Encodes an event of the `Ruling` area. Returns `None` for other events.
+/// Encodes an event of the `Ruling` area that is not plain. Returns `None` for other events.
 pub(super) fn encode_details(event: &Event) -> Option<Details> {
     Some(match event {
         Event::Adjudicated {
@@ -22,27 +21,6 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             equipment_id: equipment.to_string(),
             ruling: encode_ruling(*ruling) as i32,
             reason: reason.clone(),
-        }),
-        Event::Reserved {
-            inspection,
-            equipment,
-            ends,
-        } => Details::Reserved(pb_event::Reserved {
-            inspection: inspection.0,
-            equipment_id: equipment.to_string(),
-            ends_at_ms: ends.0,
-        }),
-        // The first of two officers has ruled. Only a hash (the seal) is shown until the second officer has ruled.
-        Event::RulingSealed {
-            inspection,
-            equipment,
-            seal,
-            ends,
-        } => Details::RulingSealed(pb_event::RulingSealed {
-            inspection: inspection.0,
-            equipment_id: equipment.to_string(),
-            seal_sha256: encode_digest(seal),
-            ends_at_ms: ends.0,
         }),
         Event::RulingsDiffer {
             inspection,
@@ -75,7 +53,7 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
         Event::RemovalAuthorized { reason, .. } => {
             Details::RemovalAuthorized(pb_event::RemovalAuthorized { reason: reason.clone() })
         }
-        events_outside!(Ruling) => return None,
+        _ => return None,
     })
 }
 

@@ -2,7 +2,7 @@
 //! conclusions.
 
 use portcullis_domain::command::AbortCause;
-use portcullis_domain::event::{Event, Leaf, events_outside};
+use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::evidence::Evidence;
 use portcullis_domain::id::{EntryNo, PassNo};
 use portcullis_domain::inspection::Conclusion;
@@ -27,7 +27,7 @@ pub(super) fn encode_public_details(event: &Event) -> Option<Details> {
     }
 }
 
-/// Encodes all fields of an event of the `Scan` area. Returns `None` for other events.
+/// Encodes all fields of an event of the `Scan` area that is not plain. Returns `None` for other events.
 pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
     let encode_item = |evidence: &Evidence, pass: PassNo| encode_evidence(evidence, entry, pass, leaf.at);
     Some(match &leaf.event {
@@ -40,23 +40,6 @@ pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
             inspection: inspection.0,
             evidence: Some(encode_item(evidence, PassNo(0))),
             queued: *queued,
-        }),
-        Event::Enqueued { inspection } => Details::Enqueued(pb_event::Enqueued {
-            inspection: inspection.0,
-        }),
-        Event::Assigned {
-            inspection,
-            lane,
-            claimed: claimed_on_arrival,
-        } => Details::Assigned(pb_event::Assigned {
-            inspection: inspection.0,
-            lane: lane.0,
-            claimed: *claimed_on_arrival,
-        }),
-        Event::PassStarted { inspection, lane, pass } => Details::PassStarted(pb_event::PassStarted {
-            inspection: inspection.0,
-            lane: lane.0,
-            pass: pass.0,
         }),
         Event::EvidenceRecorded {
             inspection,
@@ -136,7 +119,7 @@ pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
             evidence: evidence.iter().map(|item| encode_item(item, PassNo(0))).collect(),
             reopened: *reopened,
         }),
-        events_outside!(Scan) => return None,
+        _ => return None,
     })
 }
 

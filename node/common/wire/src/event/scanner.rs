@@ -1,7 +1,7 @@
 //! Encodes the details of events about scanners and their scans.
 
 use portcullis_domain::alignment::{Ownership, VisitRef};
-use portcullis_domain::event::{Event, Leaf, events_outside};
+use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::id::{Digest, EntryNo, PassNo};
 use portcullis_domain::inspection::Stage;
 use portcullis_proto::v1 as pb;
@@ -13,7 +13,7 @@ use crate::inspection::scans::encode_verdict;
 use crate::scan::{encode_definition, encode_scan};
 use crate::vocabulary::encode_tier;
 
-/// Encodes an event of the `Scanner` area. Returns `None` for other events.
+/// Encodes an event of the `Scanner` area that is not plain. Returns `None` for other events.
 pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
     let stage_name = |stage: Option<Stage>| stage.map_or("", |stage| stage.as_str()).to_owned();
     Some(match &leaf.event {
@@ -27,9 +27,6 @@ pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
             timing,
         } => Details::ScannerInstalled(pb_event::ScannerInstalled {
             definition: Some(encode_definition(spec, Some((*lane, sensors, *timing)))),
-        }),
-        Event::ScannerRemoved { scanner } => Details::ScannerRemoved(pb_event::ScannerRemoved {
-            name: scanner.to_string(),
         }),
         Event::RecordsAligned { lane, alignment } => Details::RecordsAligned(pb_event::RecordsAligned {
             lane: lane.0,
@@ -88,7 +85,7 @@ pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
             scan: encode_digest(scan),
             stage: stage_name(*stage),
         }),
-        events_outside!(Scanner) => return None,
+        _ => return None,
     })
 }
 

@@ -1,6 +1,6 @@
 //! Encodes the details of events about selection, rules, watch lists and holds.
 
-use portcullis_domain::event::{Event, events_outside};
+use portcullis_domain::event::Event;
 use portcullis_domain::selection::{Ground, Selection};
 use portcullis_domain::targeting::Action;
 use portcullis_proto::v1::event::{self as pb_event, Details};
@@ -10,24 +10,26 @@ use crate::selection::{encode_channel, encode_indicator, encode_sensors};
 
 /// Encodes only the fields that any reader of the log may see. Returns `None` if the event has no public subset.
 pub(super) fn encode_public_details(event: &Event) -> Option<Details> {
-    Some(match encode_details(event)? {
-        Details::Selected(full) => Details::Selected(pb_event::Selected {
-            inspection: full.inspection,
-            equipment_id: full.equipment_id,
-            channel: full.channel,
-            sensors: full.sensors,
-            ..pb_event::Selected::default()
-        }),
-        Details::HoldPlaced(full) => Details::HoldPlaced(pb_event::HoldPlaced {
-            inspection: full.inspection,
-            equipment_id: full.equipment_id,
-            ..pb_event::HoldPlaced::default()
-        }),
-        _ => return None,
-    })
+    Some(
+        match super::plain::encode_details(event).or_else(|| encode_details(event))? {
+            Details::Selected(full) => Details::Selected(pb_event::Selected {
+                inspection: full.inspection,
+                equipment_id: full.equipment_id,
+                channel: full.channel,
+                sensors: full.sensors,
+                ..pb_event::Selected::default()
+            }),
+            Details::HoldPlaced(full) => Details::HoldPlaced(pb_event::HoldPlaced {
+                inspection: full.inspection,
+                equipment_id: full.equipment_id,
+                ..pb_event::HoldPlaced::default()
+            }),
+            _ => return None,
+        },
+    )
 }
 
-/// Encodes all fields of an event of the `Targeting` area. Returns `None` for other events.
+/// Encodes all fields of an event of the `Targeting` area that is not plain. Returns `None` for other events.
 pub(super) fn encode_details(event: &Event) -> Option<Details> {
     let hit_digest = |action: &Action| match action {
         Action::DismissHit { hit: hit_digest, .. } => encode_digest(hit_digest),
@@ -67,32 +69,12 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             until_ms: spec.until.map(|at| at.0),
             note_sha256: encode_digest(&spec.note),
         }),
-        Event::RuleRetired { rule, reason } => Details::RuleRetired(pb_event::RuleRetired {
-            rule: rule.0,
-            reason: reason.clone(),
-        }),
         Event::ListImported { list } => Details::ListImported(pb_event::ListImported {
             name: list.name.to_string(),
             version_sha256: encode_digest(&list.version),
             record_sha256: encode_digest(&list.record),
             entries: list.entries,
             max_age_days: list.max_age_days,
-        }),
-        Event::ListRemoved { name, reason } => Details::ListRemoved(pb_event::ListRemoved {
-            name: name.to_string(),
-            reason: reason.clone(),
-        }),
-        Event::ScansOrdered { containers } => Details::ScansOrdered(pb_event::ScansOrdered {
-            equipment_ids: containers.iter().map(ToString::to_string).collect(),
-        }),
-        Event::HoldPlaced {
-            inspection,
-            equipment,
-            note,
-        } => Details::HoldPlaced(pb_event::HoldPlaced {
-            inspection: inspection.map(|no| no.0),
-            equipment_id: equipment.to_string(),
-            note_sha256: encode_digest(note),
         }),
         Event::ApprovalRequested {
             inspection,
@@ -156,7 +138,7 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             public_key: public.to_vec().into(),
             secret_sha256: encode_digest(secret),
         }),
-        events_outside!(Targeting) => return None,
+        _ => return None,
     })
 }
 

@@ -1,13 +1,13 @@
 //! Encodes the details of events about the announcement and departure of containers.
 
-use portcullis_domain::event::{Event, events_outside};
+use portcullis_domain::event::Event;
 use portcullis_domain::finding::Finding;
 use portcullis_proto::v1::event::{self as pb_event, Details};
 
 use crate::announcement::{encode_digest, encode_manifest, encode_sealed_announcement};
 use crate::vocabulary::encode_finding;
 
-/// Encodes an event of the `Visit` area. Returns `None` for other events.
+/// Encodes an event of the `Visit` area that is not plain. Returns `None` for other events.
 pub(super) fn encode_details(event: &Event) -> Option<Details> {
     let encode_findings = |findings: &[Finding]| findings.iter().map(encode_finding).collect();
     Some(match event {
@@ -59,19 +59,6 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             equipment_id: equipment.to_string(),
             findings: encode_findings(dispute_findings),
         }),
-        Event::Withdrawn {
-            inspection,
-            equipment,
-            reason,
-        } => Details::Withdrawn(pb_event::Withdrawn {
-            inspection: inspection.0,
-            equipment_id: equipment.to_string(),
-            reason: reason.clone(),
-        }),
-        Event::Departed { inspection, equipment } => Details::Departed(pb_event::Departed {
-            inspection: inspection.0,
-            equipment_id: equipment.to_string(),
-        }),
         Event::LeftUnreleased {
             inspection,
             equipment,
@@ -91,6 +78,6 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             cargo: cargo.as_ref().map(encode_sealed_announcement),
             replaces: replaces.map(|entry| entry.0),
         }),
-        events_outside!(Visit) => return None,
+        _ => return None,
     })
 }

@@ -4,8 +4,8 @@ use portcullis_domain::detail;
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::Timestamp;
-use portcullis_domain::ledger::{Ledger, Scanner};
 use portcullis_domain::scan::{FINDINGS_MAX, FileKind, Origin, Scan, ScanFile, VehicleClues, placeholder_number};
+use portcullis_ledger::{Ledger, Scanner};
 
 use super::{ScanSalts, Submission};
 

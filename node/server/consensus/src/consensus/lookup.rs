@@ -9,7 +9,7 @@ use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::Leaf;
 use portcullis_domain::id::InspectionNo;
 use portcullis_domain::id::Timestamp;
-use portcullis_domain::replica_placement::readings_of;
+use portcullis_ledger::replica_placement::readings_of;
 
 use crate::consensus::Consensus;
 use crate::decision_log::Leaves;

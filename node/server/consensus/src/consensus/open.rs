@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use portcullis_domain::id::NodeId;
-use portcullis_domain::ledger::Ledger;
+use portcullis_ledger::Ledger;
 use tokio::sync::watch;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::{BoxFuture, join_all};
 use portcullis_domain::id::{Digest, InspectionNo, NodeId};
-use portcullis_domain::replica_placement::Layout;
+use portcullis_ledger::replica_placement::Layout;
 use portcullis_proto::internal::v1 as pb;
 use portcullis_proto::internal::v1::reading_copies_client::ReadingCopiesClient;
 use tokio::time::timeout;

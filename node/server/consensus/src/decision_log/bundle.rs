@@ -15,8 +15,8 @@ use std::io;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use portcullis_domain::event::LEAF_MAX;
 use portcullis_domain::id::Digest;
-use portcullis_domain::ledger::Leaves;
 use portcullis_domain::merkle::{leaf_hash, leaf_hashes, root_of};
+use portcullis_ledger::Leaves;
 
 use crate::decision_log::merkle;
 use crate::raft_log::types::GROUP;

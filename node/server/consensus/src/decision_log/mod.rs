@@ -27,7 +27,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::{Bytes, BytesMut};
 use portcullis_domain::id::Digest;
-use portcullis_domain::ledger::Ledger;
+use portcullis_ledger::Ledger;
 use tokio::sync::{Notify, watch};
 use tokio_util::sync::CancellationToken;
 

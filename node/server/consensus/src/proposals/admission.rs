@@ -4,9 +4,9 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use portcullis_domain::command::Command;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::outcome::{Outcome, Refusal};
 use portcullis_domain::version::Version;
+use portcullis_ledger::Ledger;
 
 use super::command_result::CommandResult;
 

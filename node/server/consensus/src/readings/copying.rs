@@ -11,9 +11,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::join_all;
-use portcullis_domain::health_alarms::is_disk_nearly_full;
 use portcullis_domain::id::{Digest, InspectionNo};
-use portcullis_domain::replica_placement::{DEFAULT_REPLICAS, Layout, readings_of};
+use portcullis_ledger::health_alarms::is_disk_nearly_full;
+use portcullis_ledger::replica_placement::{DEFAULT_REPLICAS, Layout, readings_of};
 use portcullis_transfer::Activity;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;

@@ -4,8 +4,8 @@
 use std::collections::HashSet;
 
 use portcullis_domain::id::{Digest, InspectionNo};
-use portcullis_domain::ledger::Ledger;
-use portcullis_domain::replica_placement::{DEFAULT_REPLICAS, ReadingEvent, decode_reading_event};
+use portcullis_ledger::Ledger;
+use portcullis_ledger::replica_placement::{DEFAULT_REPLICAS, ReadingEvent, decode_reading_event};
 
 use super::ReadingStore;
 use super::progress::CopyProgress;

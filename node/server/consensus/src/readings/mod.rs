@@ -28,8 +28,8 @@ use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
 use portcullis_domain::id::{Digest, InspectionNo, NodeId};
-use portcullis_domain::ledger::Ledger;
-use portcullis_domain::replica_placement::Layout;
+use portcullis_ledger::Ledger;
+use portcullis_ledger::replica_placement::Layout;
 use portcullis_transfer::Activity;
 use tokio::sync::watch;
 use tokio_util::task::TaskTracker;

@@ -7,7 +7,7 @@ use std::path::Path;
 
 use portcullis_domain::codec::{Canonical, CodecError, from_bytes, to_bytes};
 use portcullis_domain::id::{Digest, InspectionNo, NodeId};
-use portcullis_domain::replica_placement::Layout;
+use portcullis_ledger::replica_placement::Layout;
 
 use super::ReadingReplicationStatus;
 use crate::storage::disk::Disk;

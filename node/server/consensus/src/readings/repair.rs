@@ -117,7 +117,7 @@ mod tests {
 
     use bytes::Bytes;
     use portcullis_domain::id::{ClusterId, NodeId};
-    use portcullis_domain::replica_placement::Layout;
+    use portcullis_ledger::replica_placement::Layout;
 
     use super::*;
     use crate::{Consensus, Settings, blob_key, tcp_connector};

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use futures::stream::FuturesUnordered;
 use futures::{StreamExt as _, stream};
 use portcullis_domain::id::{Digest, InspectionNo, NodeId};
-use portcullis_domain::replica_placement::Layout;
+use portcullis_ledger::replica_placement::Layout;
 use portcullis_proto::internal::v1 as pb;
 use portcullis_proto::internal::v1::reading_copies_client::ReadingCopiesClient;
 use portcullis_transfer::Activity;

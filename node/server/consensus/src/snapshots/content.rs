@@ -20,7 +20,7 @@ use std::io;
 use bytes::{Buf, BufMut, Bytes};
 use portcullis_domain::codec;
 use portcullis_domain::id::{ClusterId, Digest};
-use portcullis_domain::ledger::Ledger;
+use portcullis_ledger::Ledger;
 
 use crate::decision_log::bundle::BUNDLE_LEAVES;
 use crate::decision_log::log_size_and_root;

@@ -286,8 +286,8 @@ mod tests {
     use portcullis_domain::command::{ClusterCommand, Command, CommandBody};
     use portcullis_domain::id::Digest;
     use portcullis_domain::id::{BootId, NodeId, Timestamp};
-    use portcullis_domain::ledger::Ledger;
     use portcullis_domain::policy::Policy;
+    use portcullis_ledger::Ledger;
 
     use super::*;
     use crate::decision_log::bundle::{BUNDLE_LEAVES, Bundle};

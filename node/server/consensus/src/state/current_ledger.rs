@@ -6,7 +6,7 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use portcullis_domain::id::Digest;
-use portcullis_domain::ledger::Ledger;
+use portcullis_ledger::Ledger;
 
 use crate::decision_log::log_size_and_root;
 use crate::raft_log::types::LogId;

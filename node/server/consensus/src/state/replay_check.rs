@@ -89,8 +89,8 @@ fn root_at(replica: &Replica, size: u64) -> io::Result<RootAtSize> {
 #[cfg(test)]
 mod tests {
     use portcullis_domain::id::ClusterId;
-    use portcullis_domain::ledger::Ledger;
     use portcullis_domain::merkle::{leaf_hash, root_of};
+    use portcullis_ledger::Ledger;
 
     use super::*;
     use crate::decision_log::DecisionLog;

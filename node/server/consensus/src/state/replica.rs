@@ -3,8 +3,8 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use portcullis_domain::id::Digest;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::merkle::Frontier;
+use portcullis_ledger::Ledger;
 use tokio::sync::watch;
 
 use crate::decision_log::DecisionLog;

@@ -16,7 +16,7 @@ use std::time::Duration;
 
 use openraft::async_runtime::WatchReceiver;
 use openraft::storage::RaftStateMachine as _;
-use portcullis_domain::ledger::Ledger;
+use portcullis_ledger::Ledger;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 

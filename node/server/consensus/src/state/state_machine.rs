@@ -11,7 +11,7 @@ use futures::{Stream, StreamExt};
 use openraft::entry::RaftEntry;
 use openraft::storage::{ApplyResponder, EntryResponder, RaftSnapshotBuilder, RaftStateMachine};
 use openraft::{EntryPayload, OptionalSend, Snapshot};
-use portcullis_domain::ledger::Ledger;
+use portcullis_ledger::Ledger;
 use tokio::time::Instant;
 
 use crate::decision_log::bundle::{BUNDLE_LEAVES, HashedLeaf};

@@ -1,7 +1,7 @@
 //! Tests with long decision logs that are written offline: startup, replication to other nodes, and corruption.
 use bytes::Bytes;
 use portcullis_consensus::{HistoryError, HistoryReader, HistoryWriter};
-use portcullis_domain::ledger::Ledger;
+use portcullis_ledger::Ledger;
 use portcullis_proto::internal::v1 as pb;
 use portcullis_proto::internal::v1::raft_client::RaftClient;
 

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context as _, ensure};
 use portcullis_consensus::{Disk as _, HistoryWriter, Lock, Member, StdDisk};
 use portcullis_domain::id::{ClusterId, NodeId};
-use portcullis_domain::ledger::Ledger;
+use portcullis_ledger::Ledger;
 use tempfile::TempDir;
 
 use super::replay;

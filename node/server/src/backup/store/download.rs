@@ -9,7 +9,7 @@ use bytes::Bytes;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use portcullis_consensus::{Blocking, Disk as _, HistoryReader, ReferencedReadings, StdDisk, blob_key};
 use portcullis_domain::id::{ClusterId, Digest, InspectionNo, NodeId};
-use portcullis_domain::ledger::Ledger;
+use portcullis_ledger::Ledger;
 use tempfile::TempDir;
 
 use super::backup_record::bundle_path;

@@ -9,10 +9,10 @@ use std::sync::{MutexGuard, PoisonError};
 use anyhow::{Context as _, bail};
 use bytes::Bytes;
 use object_store::path::Path as Key;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::version::Rule;
 use portcullis_identity::backup_key::{BackupKeys, Era};
 use portcullis_identity::recovery_key::{OVERHEAD_BYTES, RecoveryKey};
+use portcullis_ledger::Ledger;
 
 use super::backup_record::KEY_PREFIX;
 use super::{BackupRecord, Store};

@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
-use portcullis_domain::ledger::Ledger;
+use portcullis_ledger::Ledger;
 
 use super::prune::{GRACE_PERIOD_MS, delete_in_order};
 use super::{BackupRecord, DAY_MS, Store};

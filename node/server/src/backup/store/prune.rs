@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use portcullis_consensus::HistoryReader;
-use portcullis_domain::replica_placement::ReadingEvent;
+use portcullis_ledger::replica_placement::ReadingEvent;
 
 use super::inventory::Inventory;
 use super::{BackupRecord, Catalog, DAY_MS, Store};

@@ -8,7 +8,7 @@ use std::path::Path;
 use futures::future::try_join_all;
 use portcullis_consensus::HistoryReader;
 use portcullis_domain::id::{Digest, InspectionNo};
-use portcullis_domain::replica_placement::{ReadingEvent, decode_reading_event};
+use portcullis_ledger::replica_placement::{ReadingEvent, decode_reading_event};
 use serde::{Deserialize, Serialize};
 
 use super::inventory::Inventory;

@@ -8,10 +8,10 @@ use portcullis_domain::detail;
 use portcullis_domain::detail::Detail;
 use portcullis_domain::id::{Digest, InspectionNo, ListName};
 use portcullis_domain::inspection::Inspection;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::packed::PackedManifest;
 use portcullis_domain::selection::SelectionInputs;
 use portcullis_domain::sharing::Partner;
+use portcullis_ledger::Ledger;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, timeout_at};
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use portcullis_consensus::View;
 use portcullis_domain::command::ClusterCommand;
-use portcullis_domain::ledger::{Ledger, LogKey};
+use portcullis_ledger::{Ledger, LogKey};
 use portcullis_tlog::{Endorsement, KeyChain, KeyKind, Signer, VerifierKey, origin};
 use portcullis_wire::status;
 use tonic::{Code, Status};

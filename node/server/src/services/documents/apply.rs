@@ -10,8 +10,8 @@ use portcullis_domain::command::{CommandBody, DocumentCommand, ExternalBody, Ext
 use portcullis_domain::detail;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::{CommandNo, Digest, InspectionNo, RequestId};
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::outcome::Outcome;
+use portcullis_ledger::Ledger;
 use portcullis_personal::Record;
 use portcullis_proto::v1 as pb;
 use portcullis_wire::context::Context;

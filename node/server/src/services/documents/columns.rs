@@ -9,7 +9,7 @@ use portcullis_documents::table::Locale;
 use portcullis_documents::unread::is_prose;
 use portcullis_domain::command::{DocumentCommand, ExternalBody};
 use portcullis_domain::id::Digest;
-use portcullis_domain::ledger::Ledger;
+use portcullis_ledger::Ledger;
 use portcullis_proto::v1 as pb;
 use portcullis_wire::upload::{COLUMNS_MAX, decode_column_choices};
 use portcullis_wire::write::encode_applied;

@@ -3,7 +3,7 @@
 use portcullis_documents::table::Locale;
 use portcullis_domain::command::DocumentCommand;
 use portcullis_domain::id::Digest;
-use portcullis_domain::ledger::Ledger;
+use portcullis_ledger::Ledger;
 use portcullis_wire::document::Submission;
 
 use super::omitted::cancel_omitted;

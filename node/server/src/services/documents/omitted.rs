@@ -7,8 +7,8 @@ use portcullis_domain::command::DocumentCommand;
 use portcullis_domain::document::{DocumentKind, MessageReference};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::{Digest, InspectionNo};
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::manifest::Manifest;
+use portcullis_ledger::Ledger;
 use portcullis_proto::v1 as pb;
 
 use super::read::{Item, Message};

@@ -7,11 +7,11 @@ use portcullis_domain::command::{DocumentCommand, ReportCommand};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::InspectionNo;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::packed::PackedManifest;
 use portcullis_domain::report::{Report, ReportKind};
 use portcullis_domain::visit::Collector;
 use portcullis_edifact::GatewayFault;
+use portcullis_ledger::Ledger;
 use portcullis_proto::v1 as pb;
 use portcullis_wire::document::Submission;
 

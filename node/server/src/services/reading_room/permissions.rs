@@ -5,7 +5,7 @@ use portcullis_domain::access::Role;
 use portcullis_domain::event::Event;
 use portcullis_domain::id::{Digest, InspectionNo, Principal, TerminalId};
 use portcullis_domain::image_review::{ImageReading, Round};
-use portcullis_domain::ledger::{Ledger, OpenReview};
+use portcullis_ledger::{Ledger, OpenReview};
 use portcullis_wire::status;
 use tonic::{Code, Status};
 

@@ -14,7 +14,7 @@ use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::id::{Digest, TerminalId};
 use portcullis_domain::inspection::{Inspection, Stage};
-use portcullis_domain::ledger::Ledger;
+use portcullis_ledger::Ledger;
 use portcullis_wire::scan::Submission;
 
 use super::Scans;

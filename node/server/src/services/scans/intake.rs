@@ -12,9 +12,9 @@ use portcullis_domain::command::{ExternalBody, ScanCommand};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::{Digest, InspectionNo, RequestId, Timestamp};
 use portcullis_domain::inspection::Inspection;
-use portcullis_domain::ledger::{Ledger, ScanTarget, Scope};
 use portcullis_domain::outcome::{Applied, RefusalReason};
 use portcullis_domain::scan::{FileKind, Scan, ScanFile, ScannerSpec, placeholder_number};
+use portcullis_ledger::{Ledger, ScanTarget, Scope};
 use portcullis_personal::Record;
 use portcullis_proto::v1 as pb;
 use portcullis_scans::health::inspect_files;
@@ -118,7 +118,8 @@ impl Scans {
         };
         let container_ids = container_numbers(&submission, salts);
         let (mut scan, personal) = self.build_scan(&ledger, &submission, salts, signed, &request.signature);
-        block_in_place(|| inspect_files(&mut scan, &borrow_files(&files), &ledger));
+        let usual_rate = ledger.usual_background_rate(&scan.origin);
+        block_in_place(|| inspect_files(&mut scan, &borrow_files(&files), usual_rate, ledger.version()));
         scan.containers = container_ids.len() as u8;
         if submitter == Submitter::Clerk {
             scan.set_uploader(context.principal.as_str());

@@ -7,8 +7,8 @@ use portcullis_domain::detail;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::{Digest, InspectionNo};
 use portcullis_domain::inspection::Inspection;
-use portcullis_domain::ledger::RecordTask;
 use portcullis_domain::scan::{Analysis, Scan};
+use portcullis_ledger::RecordTask;
 use tonic::Status;
 
 use super::Scans;

@@ -2,9 +2,9 @@
 //! in the personal data store.
 
 use portcullis_domain::id::Digest;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::manifest::PartyRole;
 use portcullis_domain::scan::Scan;
+use portcullis_ledger::Ledger;
 use portcullis_wire::scan::Submission;
 
 use super::Scans;

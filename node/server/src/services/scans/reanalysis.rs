@@ -7,8 +7,8 @@ use portcullis_actors::reanalyse_pass;
 use portcullis_domain::evidence::{DetectionCapability, Evidence, Modality};
 use portcullis_domain::id::{Digest, InspectionNo};
 use portcullis_domain::inspection::Inspection;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::scan::{Analysis, FileKind, Scan};
+use portcullis_ledger::Ledger;
 
 use super::Scans;
 use super::analysis::decode_originals;

@@ -2,8 +2,8 @@
 
 use portcullis_domain::id::InspectionNo;
 use portcullis_domain::inspection::Inspection;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::search::Query;
+use portcullis_ledger::Ledger;
 use portcullis_search::Error;
 
 /// The last inspection of a page, if there may be more.

@@ -8,9 +8,9 @@ use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::id::{EntryNo, InspectionNo};
 use portcullis_domain::image_review::ImageVerdict;
 use portcullis_domain::inspection::{Inspection, Stage};
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::policy::Tier;
 use portcullis_domain::rebuilding::{apply_entry, open_inspection};
+use portcullis_ledger::Ledger;
 use portcullis_wire::instruction::{encode_instruction, instruction_text};
 
 use super::{InspectionTracer, NodesByEpoch, ScanOrigins, Span};

@@ -4,7 +4,7 @@ use std::io::Write as _;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use portcullis_domain::health_alarms::is_disk_nearly_full;
+use portcullis_ledger::health_alarms::is_disk_nearly_full;
 use rustix::fs::{statfs, statvfs};
 use rustix::process::{Resource, getrlimit};
 

@@ -9,7 +9,6 @@ use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::{Evidence, Modality, Weights};
 use portcullis_domain::id::{DeviceId, Digest, InspectionNo, LaneId, TerminalId, Timestamp};
 use portcullis_domain::lane::DeviceKind;
-use portcullis_domain::ledger::ScannerState;
 use portcullis_domain::manifest::{Announcement, GoodsItem, Manifest};
 use portcullis_domain::outcome::Refusal;
 use portcullis_domain::placement::ActorKey;
@@ -18,6 +17,7 @@ use portcullis_domain::scan::{Analysis, ImageSetup, Origin, Scan, ScannerSpec};
 use portcullis_domain::selection::SelectionInputs;
 use portcullis_domain::selection::draw::SecretKey;
 use portcullis_driver::{LedgerDriver, Version, build};
+use portcullis_ledger::ScannerState;
 
 pub(super) const LANES: [LaneId; 4] = [LaneId(1), LaneId(2), LaneId(3), LaneId(4)];
 const SENSORS: [Modality; 3] = [Modality::Radiation, Modality::Radiography, Modality::Weighbridge];

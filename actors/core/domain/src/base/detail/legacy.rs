@@ -3,7 +3,7 @@
 //! Only this module and its children write or parse them. Their wording is frozen in `texts/legacy/`.
 
 pub(crate) mod evidence;
-pub(crate) mod ledger;
+pub mod ledger;
 
 use super::catalogue::LEGACY;
 use super::{Detail, Value};

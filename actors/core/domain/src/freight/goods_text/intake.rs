@@ -224,7 +224,7 @@ fn person_value(contacts: &[Contact], after_name: &str) -> String {
 }
 
 /// Stores texts as parties. Several share a party if they would not fit otherwise.
-pub(crate) fn add_remarks(
+pub fn add_remarks(
     manifest: &mut PackedManifest,
     texts: BTreeSet<String>,
     findings: &mut Vec<Finding>,
@@ -253,7 +253,7 @@ pub(crate) fn add_remarks(
 }
 
 /// Returns a finding that makes an officer read the contacts. The sender sees it, so it gives no reason.
-pub(crate) fn unread_contact_finding() -> Finding {
+pub fn unread_contact_finding() -> Finding {
     Finding::typed(FindingCode::TextUnread, FIELD, detail!("goods-contacts-unread"))
 }
 
@@ -266,7 +266,7 @@ pub(crate) fn has_long_description(manifest: &PackedManifest) -> bool {
 }
 
 /// Cuts descriptions at [`TEXT_MAX`] characters, with a finding that blocks the release.
-pub(crate) fn cut_long_descriptions(manifest: &mut PackedManifest, findings: &mut Vec<Finding>) {
+pub fn cut_long_descriptions(manifest: &mut PackedManifest, findings: &mut Vec<Finding>) {
     if has_long_description(manifest) {
         for item in &mut manifest.goods {
             item.description = String::from_iter(item.description.chars().take(TEXT_MAX)).into();

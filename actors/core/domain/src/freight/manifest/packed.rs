@@ -119,27 +119,27 @@ impl PackedManifest {
     }
 
     /// Returns whether the container is declared empty, without decoding the manifest.
-    pub(crate) fn is_empty_container(&self) -> bool {
+    pub fn is_empty_container(&self) -> bool {
         self.packed().outline.empty
     }
 
     /// Returns whether the manifest has a source document.
-    pub(crate) fn has_document(&self) -> bool {
+    pub fn has_document(&self) -> bool {
         self.packed().outline.has_document
     }
 
     /// Returns whether the format starts with [`MANIFEST_FORMAT_PREFIX`], without decoding the manifest.
-    pub(crate) fn has_manifest_format(&self) -> bool {
+    pub fn has_manifest_format(&self) -> bool {
         self.packed().outline.has_manifest_format
     }
 
     /// Returns whether any bill is marked as consolidated, without decoding the manifest.
-    pub(crate) fn is_consolidated(&self) -> bool {
+    pub fn is_consolidated(&self) -> bool {
         self.packed().outline.consolidated
     }
 
     /// Returns the routing without its details. Does not decode the other fields.
-    pub(crate) fn routing(&self) -> Routing {
+    pub fn routing(&self) -> Routing {
         Routing {
             details: Details::default(),
             ..self.routing_with_details()
@@ -147,7 +147,7 @@ impl PackedManifest {
     }
 
     /// Returns whether the routing has details, which require cluster version 5.
-    pub(crate) fn has_details(&self) -> bool {
+    pub fn has_details(&self) -> bool {
         match self.decoded.get() {
             Some(manifest) => manifest.routing.details != Details::default(),
             None => self.routing_with_details().details != Details::default(),
@@ -162,7 +162,7 @@ impl PackedManifest {
     }
 
     /// Decodes only the parties.
-    pub(crate) fn parties(&self) -> Vec<Party> {
+    pub fn parties(&self) -> Vec<Party> {
         let Packed { bytes, outline } = self.packed();
         from_bytes(&bytes[outline.cargo_range().end..]).expect("the bytes were validated")
     }
@@ -188,13 +188,13 @@ impl PackedManifest {
     }
 
     /// Encodes everything except the parties. The output is only suitable for comparisons.
-    pub(crate) fn put_without_parties(&self, out: &mut Vec<u8>) {
+    pub fn put_without_parties(&self, out: &mut Vec<u8>) {
         let Packed { bytes, outline } = self.packed();
         out.extend_from_slice(&bytes[..outline.cargo_range().end]);
     }
 
     /// Returns whether both manifests declare the same cargo, ignoring the parties, routing and source document.
-    pub(crate) fn same_cargo(&self, other: &Self) -> bool {
+    pub fn same_cargo(&self, other: &Self) -> bool {
         let (one, other) = (self.packed(), other.packed());
         one.bytes[one.outline.cargo_range()] == other.bytes[other.outline.cargo_range()]
     }

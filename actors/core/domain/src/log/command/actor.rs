@@ -1,6 +1,7 @@
 //! Commands from actors. An actor may send them only while it holds a *placement*: its assignment to a node, which has
 //! an epoch number.
 
+use super::table::commands;
 use std::sync::Arc;
 
 use crate::base::codec::canonical;
@@ -27,135 +28,125 @@ pub struct ActorCommand {
 
 canonical!(struct ActorCommand { key, epoch, sequence, body });
 
-/// The operations that actors can request. Each variant's description starts with the actor that sends it: a lane, a
-/// terminal's scheduler, or a fusion actor, which combines evidence into verdicts.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum ActorBody {
-    /// Fusion: records the risk assessment of a manifest.
-    Profile {
-        /// The inspection.
-        inspection: InspectionNo,
-        /// The evidence derived from the manifest.
-        evidence: Evidence,
-    },
-    /// Scheduler: queues a container once its manifest has been assessed and its ready time has come.
-    Enqueue {
-        /// The inspection.
-        inspection: InspectionNo,
-    },
-    /// Scheduler: summons a container to a lane (a *call-up*), provided that neither the inspection nor the lane's
-    /// epoch has changed since planning.
-    Assign {
-        /// The inspection.
-        inspection: InspectionNo,
-        /// The inspection's version at planning time.
-        expect: CommandNo,
-        /// The target lane.
-        lane: LaneId,
-        /// The lane actor's epoch at planning time.
-        lane_epoch: Epoch,
-    },
-    /// Lane: claims a container that arrived without a call-up to this lane. It may have been called up to another
-    /// lane, provided that no pass has started there.
-    Claim {
-        /// The inspection.
-        inspection: InspectionNo,
-    },
-    /// Lane: starts scanning the called-up container, which has arrived.
-    StartPass {
-        /// The inspection.
-        inspection: InspectionNo,
-    },
-    /// Lane: records evidence from a live pass. From cluster version 7, lanes send [`Self::RecordPass`] instead.
-    RecordEvidence {
-        /// The inspection.
-        inspection: InspectionNo,
-        /// The pass that produced the evidence.
-        pass: PassNo,
-        /// The evidence to record.
-        evidence: Vec<Evidence>,
-        /// Whether all sources have now delivered all their evidence.
-        completes_pass: bool,
-    },
-    /// Lane: aborts a call-up or pass, and returns the container to the queue.
-    Abort {
-        /// The inspection.
-        inspection: InspectionNo,
-        /// The cause of the abort.
-        cause: AbortCause,
-    },
-    /// Fusion: requests a rescan to resolve inconclusive evidence.
-    LookAgain {
-        /// The inspection.
-        inspection: InspectionNo,
-        /// The digest of the policy used.
-        policy: Digest,
-        /// The verdict from the recorded evidence, without the rescan.
-        verdict: Verdict,
-    },
-    /// Fusion: concludes an inspection with the engine's verdict.
-    Conclude {
-        /// The inspection.
-        inspection: InspectionNo,
-        /// The digest of the policy used.
-        policy: Digest,
-        /// The evidence used, as indices into the inspection's evidence.
-        evidence: Vec<u32>,
-        /// The resulting verdict.
-        verdict: Verdict,
-    },
-    /// Scheduler: directs a container to a lane that has no call-ups. Needs cluster version 6.
-    Advise {
-        /// The inspection.
-        inspection: InspectionNo,
-        /// The advised lane, or `None` to withdraw the advice.
-        lane: Option<LaneId>,
-    },
-    /// Lane: records the evidence from a scanner record. The record either comes from the lane's inbox, or has no
-    /// container number and was matched to this visit by the lane. Needs cluster version 6. From version 7, it also
-    /// ends a [live pass](Self::live_pass).
-    RecordPass {
-        /// The visit, open or ended.
-        inspection: InspectionNo,
-        /// The [`RecordTask::scan`](crate::ledger::RecordTask::scan) as decoded, with the visit's own copies of the
-        /// files.
-        scan: Arc<Scan>,
-        /// The record's evidence, compared with the visit's declarations.
-        analysis: Analysis,
-    },
-    /// Lane: opens a visit for a container that was seen on the lane but has no open visit. Needs cluster version 6.
-    OpenVisit {
-        /// The container number, or a placeholder if it is unknown.
-        equipment: EquipmentId,
-    },
-    /// Fusion: completes an ordered rescan after the wait for the lane's optional devices has timed out. Needs cluster
-    /// version 6.
-    CompleteRescan {
-        /// The inspection.
-        inspection: InspectionNo,
-    },
-    /// Fusion: records a scan's reanalysis against documents that arrived after it. Needs cluster version 6.
-    ReanalyseScan {
-        /// The inspection.
-        inspection: InspectionNo,
-        /// The id of the scan.
-        scan: Digest,
-        /// The new analysis.
-        analysis: Analysis,
-    },
-    /// Lane: records which containers the lane's records count for. Needs cluster version 8.
-    Align(Arc<LaneAlignment>),
+commands! {
+    /// The operations that actors can request. Each variant's description starts with the actor that sends it: a lane,
+    /// a terminal's scheduler, or a fusion actor, which combines evidence into verdicts.
+    ActorBody {
+        /// Fusion: records the risk assessment of a manifest.
+        1 => Profile since V1 {
+            /// The inspection.
+            inspection: InspectionNo,
+            /// The evidence derived from the manifest.
+            evidence: Evidence,
+        },
+        /// Scheduler: queues a container once its manifest has been assessed and its ready time has come.
+        2 => Enqueue since V1 {
+            /// The inspection.
+            inspection: InspectionNo,
+        },
+        /// Scheduler: summons a container to a lane (a *call-up*), provided that neither the inspection nor the lane's
+        /// epoch has changed since planning.
+        3 => Assign since V1 {
+            /// The inspection.
+            inspection: InspectionNo,
+            /// The inspection's version at planning time.
+            expect: CommandNo,
+            /// The target lane.
+            lane: LaneId,
+            /// The lane actor's epoch at planning time.
+            lane_epoch: Epoch,
+        },
+        /// Lane: claims a container that arrived without a call-up to this lane. It may have been called up to another
+        /// lane, provided that no pass has started there.
+        4 => Claim since V1 {
+            /// The inspection.
+            inspection: InspectionNo,
+        },
+        /// Lane: starts scanning the called-up container, which has arrived.
+        5 => StartPass since V1 {
+            /// The inspection.
+            inspection: InspectionNo,
+        },
+        /// Lane: records evidence from a live pass. From cluster version 7, lanes send [`Self::RecordPass`] instead.
+        6 => RecordEvidence since V1 {
+            /// The inspection.
+            inspection: InspectionNo,
+            /// The pass that produced the evidence.
+            pass: PassNo,
+            /// The evidence to record.
+            evidence: Vec<Evidence>,
+            /// Whether all sources have now delivered all their evidence.
+            completes_pass: bool,
+        },
+        /// Lane: aborts a call-up or pass, and returns the container to the queue.
+        7 => Abort since V1 {
+            /// The inspection.
+            inspection: InspectionNo,
+            /// The cause of the abort.
+            cause: AbortCause,
+        },
+        /// Fusion: requests a rescan to resolve inconclusive evidence.
+        9 => LookAgain since V2 {
+            /// The inspection.
+            inspection: InspectionNo,
+            /// The digest of the policy used.
+            policy: Digest,
+            /// The verdict from the recorded evidence, without the rescan.
+            verdict: Verdict,
+        },
+        /// Fusion: concludes an inspection with the engine's verdict.
+        8 => Conclude since V1 {
+            /// The inspection.
+            inspection: InspectionNo,
+            /// The digest of the policy used.
+            policy: Digest,
+            /// The evidence used, as indices into the inspection's evidence.
+            evidence: Vec<u32>,
+            /// The resulting verdict.
+            verdict: Verdict,
+        },
+        /// Scheduler: directs a container to a lane that has no call-ups.
+        10 => Advise since V6 {
+            /// The inspection.
+            inspection: InspectionNo,
+            /// The advised lane, or `None` to withdraw the advice.
+            lane: Option<LaneId>,
+        },
+        /// Lane: records the evidence from a scanner record. The record either comes from the lane's inbox, or has no
+        /// container number and was matched to this visit by the lane. From version 7, it also ends a [live
+        /// pass](Self::live_pass).
+        11 => RecordPass since V6 {
+            /// The visit, open or ended.
+            inspection: InspectionNo,
+            /// The `RecordTask::scan` as decoded, with the visit's own copies of the
+            /// files.
+            scan: Arc<Scan>,
+            /// The record's evidence, compared with the visit's declarations.
+            analysis: Analysis,
+        },
+        /// Lane: opens a visit for a container that was seen on the lane but has no open visit.
+        12 => OpenVisit since V6 {
+            /// The container number, or a placeholder if it is unknown.
+            equipment: EquipmentId,
+        },
+        /// Fusion: completes an ordered rescan after the wait for the lane's optional devices has timed out.
+        80 => CompleteRescan since V6 {
+            /// The inspection.
+            inspection: InspectionNo,
+        },
+        /// Fusion: records a scan's reanalysis against documents that arrived after it.
+        13 => ReanalyseScan since V6 {
+            /// The inspection.
+            inspection: InspectionNo,
+            /// The id of the scan.
+            scan: Digest,
+            /// The new analysis.
+            analysis: Analysis,
+        },
+        /// Lane: records which containers the lane's records count for.
+        14 => Align since V8 (alignment: Arc<LaneAlignment>),
+    }
 }
-
-canonical!(enum ActorBody {
-    1 => Profile { inspection, evidence }, 2 => Enqueue { inspection }, 3 => Assign { inspection, expect, lane, lane_epoch },
-    4 => Claim { inspection }, 5 => StartPass { inspection },
-    6 => RecordEvidence { inspection, pass, evidence, completes_pass }, 7 => Abort { inspection, cause },
-    8 => Conclude { inspection, policy, evidence, verdict }, 9 => LookAgain { inspection, policy, verdict },
-    10 => Advise { inspection, lane }, 11 => RecordPass { inspection, scan, analysis },
-    12 => OpenVisit { equipment }, 13 => ReanalyseScan { inspection, scan, analysis },
-    14 => Align(alignment), 80 => CompleteRescan { inspection }
-});
 
 impl ActorBody {
     /// Returns the command that ends a live pass. `scan` comes from [`Scan::of_live_pass`].

@@ -1,14 +1,11 @@
 //! The cluster version that a command needs.
 
 use super::{
-    ActorBody, ActorCommand, ClusterCommand, CommandBody, DocumentCommand, ExternalBody, ExternalCommand, Revision,
-    ScanCommand, TargetingCommand, VisitCommand,
+    ActorBody, ActorCommand, ClusterCommand, CommandBody, DocumentCommand, ExternalBody, ExternalCommand, ScanCommand,
 };
-use crate::auth::session::Login;
 use crate::base::codec::{Canonical, Reader, to_bytes};
 use crate::base::finding::{Finding, FindingCode};
 use crate::base::version::Version;
-use crate::cluster::job::{JobChange, JobUpdate};
 use crate::freight::goods_text::intake;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::screening::chart_key::ChartKey;
@@ -20,7 +17,7 @@ impl CommandBody {
     /// and accented names, which are costly to find.
     ///
     /// A node halts at a logged command that it cannot decode, so the command must not be written while such a node
-    /// could be a member; see [`Ledger::check_command_supported`](crate::ledger::Ledger::check_command_supported).
+    /// could be a member; see `Ledger::check_command_supported`.
     pub fn required_version(&self) -> Version {
         let by_kind = self.variant_version();
         let by_findings = self.finding_codes().map(FindingCode::min_version).max();
@@ -72,7 +69,7 @@ impl CommandBody {
 
     /// Whether any principal in the command has an accented letter, which needs cluster version 7. Decoding the command
     /// reaches every nested one. Actors' commands name nobody.
-    pub(crate) fn has_accented_name(&self) -> bool {
+    pub fn has_accented_name(&self) -> bool {
         if matches!(self, Self::Actor(_)) {
             return false;
         }
@@ -82,233 +79,10 @@ impl CommandBody {
     }
 
     fn variant_version(&self) -> Version {
-        use {ActorBody as A, ClusterCommand as C, DocumentCommand as D, ExternalBody as E, VisitCommand as V};
         match self {
-            Self::External(ExternalCommand {
-                body: E::Visit(V::RetractExit { .. }) | E::Planning(_),
-                ..
-            })
-            | Self::Actor(ActorCommand { body: A::Align(_), .. }) => Version::V8,
-            Self::External(ExternalCommand {
-                body:
-                    E::Document(D::RememberColumns(_))
-                    | E::Targeting(TargetingCommand::ChangeScanWaiver { .. })
-                    | E::Targeting(TargetingCommand::OrderScans { .. }),
-                ..
-            }) => Version::V7,
-            Self::External(ExternalCommand {
-                body: E::Targeting(TargetingCommand::ReplaceDrawKey { .. }),
-                ..
-            }) => Version::V8,
-            Self::External(ExternalCommand {
-                body: E::Targeting(super::TargetingCommand::SetOfficeName(_)),
-                ..
-            }) => Version::V7,
-            Self::External(ExternalCommand {
-                body: E::Targeting(TargetingCommand::SetManifests { .. } | TargetingCommand::ChangeDeviceDuty { .. }),
-                ..
-            }) => Version::V8,
-            Self::External(ExternalCommand {
-                body: E::User(command), ..
-            }) if command.needs_version_7() => Version::V7,
-            Self::External(ExternalCommand {
-                body: E::Targeting(TargetingCommand::RecordExamination { examination, .. }),
-                ..
-            }) if examination.needs_version_7() => Version::V7,
-            Self::External(ExternalCommand {
-                body: E::ConfigureMail { .. } | E::PutInstallation { .. } | E::RequestCertificate { .. },
-                ..
-            })
-            | Self::Cluster(C::RecordMailSent { .. }) => Version::V7,
-            Self::Cluster(C::Select { inputs, .. }) if !inputs.indicators.is_empty() => Version::V7,
-            Self::External(ExternalCommand {
-                body: E::Scan(ScanCommand::Install { .. } | ScanCommand::Receive { .. }),
-                ..
-            })
-            | Self::Actor(ActorCommand {
-                body:
-                    A::Advise { .. }
-                    | A::RecordPass { .. }
-                    | A::OpenVisit { .. }
-                    | A::ReanalyseScan { .. }
-                    | A::CompleteRescan { .. },
-                ..
-            })
-            | Self::Cluster(C::ScannerHeartbeat { .. }) => Version::V6,
-            Self::External(ExternalCommand {
-                body: E::Scan(ScanCommand::Record { scan, .. }),
-                ..
-            }) if scan.needs_version_6() => Version::V6,
-            Self::External(ExternalCommand {
-                body: E::Rollout(super::RolloutCommand::RecordResults(_)),
-                ..
-            }) => Version::V6,
-            Self::External(ExternalCommand {
-                body:
-                    E::Announce(_)
-                    | E::Adjudicate { .. }
-                    | E::ReportDeparture { .. }
-                    | E::OpenLane { .. }
-                    | E::CloseLane { .. }
-                    | E::DefineLane(_)
-                    | E::AddPolicy(_)
-                    | E::ActivatePolicy { .. }
-                    | E::AdoptPolicy { .. }
-                    | E::AddNode { .. }
-                    | E::DrainNode { .. }
-                    | E::UndrainNode { .. }
-                    | E::RemoveNode { .. }
-                    | E::ResetChart { .. }
-                    | E::AddModel(_),
-                ..
-            })
-            | Self::Actor(ActorCommand {
-                body:
-                    A::Profile { .. }
-                    | A::Enqueue { .. }
-                    | A::Assign { .. }
-                    | A::Claim { .. }
-                    | A::StartPass { .. }
-                    | A::RecordEvidence { .. }
-                    | A::Abort { .. }
-                    | A::Conclude { .. },
-                ..
-            })
-            | Self::Cluster(
-                C::Found { .. }
-                | C::NodeUp { .. }
-                | C::NodeDown { .. }
-                | C::Place { .. }
-                | C::HandOver { .. }
-                | C::ActivateVersion { .. }
-                | C::Enrol { .. }
-                | C::Restore { .. },
-            ) => Version::V1,
-            Self::External(ExternalCommand { body: E::User(_), .. }) => Version::V6,
-            Self::Cluster(C::ExpireWaits { .. }) => Version::V6,
-            Self::Cluster(C::FreezeReplaced { .. } | C::Planning(_)) => Version::V8,
-            // Allowed at any version, because the node that restores a backup is the new cluster's only member.
-            Self::Cluster(C::RestoreFrozen { .. }) => Version::V1,
-            Self::External(ExternalCommand {
-                body:
-                    E::Job(JobChange::Update {
-                        update: JobUpdate::SuccessWithStore(_),
-                        ..
-                    }),
-                ..
-            }) => Version::V7,
-            Self::External(ExternalCommand { body: E::Job(_), .. }) => Version::V6,
-            Self::External(ExternalCommand {
-                body: E::Recovery(_), ..
-            }) => Version::V5,
-            Self::Actor(ActorCommand {
-                body: A::LookAgain { .. },
-                ..
-            })
-            | Self::External(ExternalCommand {
-                body:
-                    E::Amend { .. }
-                    | E::Withdraw { .. }
-                    | E::RecordExit { .. }
-                    | E::SetRetention { .. }
-                    | E::RemoveLane { .. }
-                    | E::SwitchLane { .. }
-                    | E::BeginDrill { .. }
-                    | E::EndDrill { .. }
-                    | E::MarkDrill { .. }
-                    | E::ApproveDrill { .. }
-                    | E::SetDrillRules { .. }
-                    | E::MakeLoginLink { .. }
-                    | E::UseSession { .. }
-                    | E::EndSessions { .. }
-                    | E::Decide { .. }
-                    | E::Reserve { .. },
-                ..
-            })
-            | Self::Cluster(C::DeleteReadings { .. }) => Version::V2,
-            Self::External(ExternalCommand {
-                body: E::AcknowledgeAlarm { alarm, .. } | E::ShelveAlarm { alarm, .. },
-                ..
-            })
-            | Self::Cluster(C::RaiseAlarm { alarm, .. } | C::ClearAlarm { alarm }) => alarm.min_version(),
-            Self::External(ExternalCommand {
-                body: E::GrantRole { grant, .. } | E::RevokeRole { grant, .. },
-                ..
-            }) => grant.role.min_version(),
-            Self::External(ExternalCommand {
-                body:
-                    E::Visit(
-                        V::ChangeCall(_)
-                        | V::SetStandingPermit { .. }
-                        | V::WithdrawCause { .. }
-                        | V::ConfirmDelivery { .. }
-                        | V::RecordAir { .. },
-                    )
-                    | E::Document(
-                        D::Report(_)
-                        | D::CancelBills { .. }
-                        | D::Refuse { .. }
-                        | D::Declare {
-                            revision: Revision::Change,
-                            ..
-                        },
-                    ),
-                ..
-            })
-            | Self::External(ExternalCommand {
-                body: E::AddStandby { .. },
-                ..
-            })
-            | Self::Cluster(C::NoteBill { .. }) => Version::V5,
-            Self::External(ExternalCommand {
-                body: E::Visit(_) | E::Document(DocumentCommand::GateOut { .. } | DocumentCommand::Restow(_)),
-                ..
-            }) => Version::V4,
-            Self::External(ExternalCommand {
-                body: E::ImageReview(_) | E::Targeting(TargetingCommand::Reject { .. }) | E::Scan(_),
-                ..
-            })
-            | Self::Cluster(C::ReanalyseScan { .. } | C::LapseVisit { .. } | C::Allocation(_)) => Version::V5,
-            Self::External(ExternalCommand {
-                body: E::Targeting(TargetingCommand::AddRule(spec)),
-                ..
-            }) => spec.min_version(),
-            Self::External(ExternalCommand {
-                body: E::BeginSession { login, .. },
-                ..
-            }) => match login {
-                Login::Link(_) | Login::Provider(_) => Version::V2,
-                Login::Account(_) => Version::V3,
-            },
-            Self::External(ExternalCommand {
-                body:
-                    E::BindAccount { .. }
-                    | E::AuthorizeRemoval { .. }
-                    | E::SetCopies { .. }
-                    | E::RetireLogKey { .. }
-                    | E::Document(_)
-                    | E::Targeting(_)
-                    | E::Webhook { .. }
-                    | E::Rollout(_),
-                ..
-            })
-            | Self::Cluster(
-                C::SetZone { .. }
-                | C::Select { .. }
-                | C::SetDrawKey { .. }
-                | C::SetLogKey { .. }
-                | C::ChargeShare { .. }
-                | C::ExpirePersonalData { .. }
-                | C::AdvanceWebhooks { .. }
-                | C::SuspendWebhook { .. }
-                | C::CompareShadow { .. }
-                | C::RecordFairness { .. }
-                | C::AssessCanary { .. },
-            ) => Version::V3,
-            Self::External(ExternalCommand {
-                body: E::FinishUpgrade { version },
-                ..
-            }) => (*version).max(Version::V2),
+            Self::External(command) => command.body.first_version(),
+            Self::Actor(command) => command.body.first_version(),
+            Self::Cluster(command) => command.first_version(),
         }
     }
 

@@ -4,6 +4,7 @@ use crate::auth::access::{Name, Role};
 use crate::auth::user::UserChange;
 use crate::base::codec::{Canonical, CodecError, Reader, canonical};
 use crate::base::id::{Digest, TerminalId};
+use crate::base::version::Version;
 
 /// Replaces the session's option tag in a command with a terminal, so that other commands keep their encoding.
 const TERMINAL_TAG: u8 = 2;
@@ -19,7 +20,7 @@ pub struct UserCommand {
     pub roles: Vec<Role>,
     /// The session to start after an enrolment or an authentication.
     pub session: Option<NewSession>,
-    /// The terminal that `roles` are limited to. Needs cluster version 7.
+    /// The terminal that `roles` are limited to.
     pub terminal: Option<TerminalId>,
 }
 
@@ -60,8 +61,23 @@ impl UserCommand {
         }
     }
 
-    pub(super) fn needs_version_7(&self) -> bool {
-        self.terminal.is_some() || self.roles.contains(&Role::Guard)
+    pub(super) fn first_version(&self) -> Version {
+        if self.terminal.is_some() || self.roles.contains(&Role::Guard) {
+            Version::V7
+        } else {
+            Version::V6
+        }
+    }
+
+    pub(super) fn authority(&self) -> &'static str {
+        match self.change {
+            UserChange::Invited { reset: false, .. } => "UserService/InviteUser",
+            UserChange::Invited { reset: true, .. } => "UserService/ResetUser",
+            UserChange::Enrolled { .. } => "UserService/EnrolUser",
+            UserChange::CodeAttempted { .. } | UserChange::Authenticated { .. } => "UserService/AuthenticateUser",
+            UserChange::Confirmed { .. } => "UserService/ConfirmUser",
+            UserChange::Removed { .. } => "UserService/RemoveUser",
+        }
     }
 }
 

@@ -15,8 +15,8 @@ const CONFIGURATION_TAGS: [u8; 14] = [1, 5, 10, 13, 14, 15, 81, 82, 90, 96, 153,
 
 impl Event {
     /// The tags of the events that affect raw readings: see
-    /// [`decode_reading_event`](crate::replica_placement::decode_reading_event).
-    pub(crate) const READING_EVENT_TAGS: [u8; 8] = [26, 29, 31, 33, 61, 145, 155, 215];
+    /// `decode_reading_event`.
+    pub const READING_EVENT_TAGS: [u8; 8] = [26, 29, 31, 33, 61, 145, 155, 215];
 
     /// Returns the inspection that this event closes, if any.
     pub fn closed_inspection(&self) -> Option<InspectionNo> {

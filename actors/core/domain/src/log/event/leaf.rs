@@ -78,7 +78,7 @@ fn take_salt(from: &mut Reader<'_>) -> Result<Option<[u8; 16]>, CodecError> {
 
 impl Leaf {
     /// Advances to the event of an encoded leaf, and returns the leaf's time.
-    pub(crate) fn skip_to_event(from: &mut Reader<'_>) -> Result<Timestamp, CodecError> {
+    pub fn skip_to_event(from: &mut Reader<'_>) -> Result<Timestamp, CodecError> {
         take_salt(from)?;
         CommandNo::skip(from)?;
         let at = Timestamp::take(from)?;

@@ -1,25 +1,29 @@
 //! The macros that expand the event table.
 
-/// Generates `Event`, its encoding, `kind`, `subjects`, `personal_records`, and the patterns of `area_patterns!`.
+/// Generates `Event`, its encoding, `kind`, `subjects`, `personal_records`, `reason_records`, `disclosure`, and the
+/// patterns of `area_patterns!`.
 ///
 /// ```text
 /// Area {
 ///     /// Documentation.
-///     TAG => Variant as "name" about [FIELDS] personal [FIELDS] { field: Type, ... },
+///     TAG => Variant as "name" about [FIELDS] personal [FIELDS] erasable [FIELDS] shows Whole { field: Type, ... },
 /// }
 /// ```
 ///
-/// - `Area` selects the functions that apply the event to the ledger and convert it to protobuf. The enum itself is
-///   flat.
+/// - `Area` selects the functions that apply the event to the ledger. The enum itself is flat.
 /// - The encoding is the tag byte, then the fields in order.
 /// - `text & facts: String` declares a sentence and a second field for its typed form, which is stored instead.
 /// - The name is a literal, or a block that computes it from the fields.
 /// - `about` lists the fields that name the event's subjects: see `subjects.rs`.
 /// - `personal` is optional, and lists the fields that refer to the personal data store: see `personal.rs`.
+/// - `erasable` is optional, and lists the fields with a reason that the command declares erasable. Without it, nodes
+///   delete the reason's record as unreferenced.
+/// - `shows` is the `Disclosure` to callers outside customs, or a block that computes it from the fields.
 macro_rules! events {
     ($($area:ident {$(
         $(#[$doc:meta])*
         $tag:literal => $variant:ident as $name:tt about [$($subject:ident),*] $(personal [$($personal:ident),+])?
+        $(erasable [$($reason:ident),+])? shows $shows:tt
         $({ $($(#[$field_doc:meta])* $field:ident $(& $facts:ident)?: $type:ty,)* })?
         $(($inner:ident: $inner_type:ty))?,
     )+})+) => {
@@ -67,6 +71,27 @@ macro_rules! events {
                     )?})+)+
                 }
                 records
+            }
+
+            /// Returns the records of this event's sealed reasons.
+            pub fn reason_records(&self) -> impl Iterator<Item = Digest> {
+                use $crate::sealed_reason::{ErasableReason as _, record_of};
+                let mut records = Vec::new();
+                match self {
+                    $($(Self::$variant $({ $($field $(, $facts)?),* })? $(($inner))? => {
+                        $($(records.extend($reason.reason().and_then(record_of));)+)?
+                    })+)+
+                }
+                records.into_iter()
+            }
+
+            /// Returns how much of this event callers outside customs may see.
+            pub fn disclosure(&self) -> Disclosure {
+                use Disclosure::{Clearance, PublicFields, Whole, Withheld};
+                let declared = match self {
+                    $($(Self::$variant $({ $($field $(, $facts)?),* })? $(($inner))? => $shows,)+)+
+                };
+                if declared == Clearance && self.clearance_change().is_none() { Withheld } else { declared }
             }
         }
 

@@ -64,7 +64,7 @@ impl Inspection {
 
     /// Ends the wait for late evidence or a rescan. If an analyst's review was opened for the rescan's image, the
     /// "unreadable" verdicts on earlier images are overruled.
-    pub(crate) fn complete_evidence(&mut self, evidence: Vec<u32>, tier: Tier) {
+    pub fn complete_evidence(&mut self, evidence: Vec<u32>, tier: Tier) {
         self.visit.lane_work.completion = Some(Arc::new(EvidenceCompletion {
             evidence,
             tier: self.completed_evidence_tier().map_or(tier, |earlier| earlier.max(tier)),

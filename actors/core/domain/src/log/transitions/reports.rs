@@ -44,7 +44,8 @@ impl Inspection {
         }
     }
 
-    pub(crate) fn remove_cause(&mut self, cause: &Cause, controls: Option<Controls>) {
+    /// Removes a cause that officers have withdrawn.
+    pub fn remove_cause(&mut self, cause: &Cause, controls: Option<Controls>) {
         match cause {
             Cause::Find(_) => self.visit.related_find = None,
             Cause::Scan(id) => self.scans.retain(|recorded| recorded.scan.id != *id),

@@ -41,7 +41,7 @@ impl CarbonDioxideResult {
     }
 
     /// Like [`Self::assess`], with the given reader of descriptions.
-    pub(crate) fn assess_with(gases: &[GasReading], manifest: &Manifest, read: fn(&str) -> NamedSources) -> Self {
+    pub fn assess_with(gases: &[GasReading], manifest: &Manifest, read: fn(&str) -> NamedSources) -> Self {
         let Some(reading) = gases.iter().find(|reading| reading.gas.as_str() == "carbon_dioxide") else {
             return Self::Unknown;
         };
@@ -72,10 +72,11 @@ impl CarbonDioxideResult {
 
 /// What an item's description says about carbon dioxide.
 #[derive(Default)]
-pub(crate) struct NamedSources {
-    pub(crate) dry_ice: Option<String>,
+pub struct NamedSources {
+    /// The words that name dry ice, if any.
+    pub dry_ice: Option<String>,
     /// The name of goods that emit the gas.
-    pub(crate) emitter: Option<String>,
+    pub emitter: Option<String>,
 }
 
 impl NamedSources {

@@ -18,25 +18,29 @@ const OFFSET_SAMPLES_MAX: usize = 20;
 
 /// The lane times between which a truck was at a device.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Interval {
-    pub(crate) from: Timestamp,
-    pub(crate) until: Timestamp,
+pub struct Interval {
+    /// The start.
+    pub from: Timestamp,
+    /// The end.
+    pub until: Timestamp,
 }
 
 impl Interval {
-    pub(crate) fn around(at: Timestamp, span: TimeSpan) -> Self {
+    /// Returns the interval that `span` covers around `at`.
+    pub fn around(at: Timestamp, span: TimeSpan) -> Self {
         Self {
             from: Timestamp(at.0.saturating_sub(span.before_ms.into())),
             until: at.plus_millis(span.after_ms.into()),
         }
     }
 
-    pub(crate) fn instant(at: Timestamp) -> Self {
+    /// Returns an interval of no length.
+    pub fn instant(at: Timestamp) -> Self {
         Self { from: at, until: at }
     }
 
     /// Returns the time between two intervals, or 0 if they overlap.
-    pub(crate) fn gap_ms(self, other: Self) -> u64 {
+    pub fn gap_ms(self, other: Self) -> u64 {
         self.from
             .millis_since(other.until)
             .max(other.from.millis_since(self.until))
@@ -83,7 +87,7 @@ fn arrivals_of(input: &LaneInput, device: usize) -> (Vec<usize>, Vec<Arrival>) {
 
 /// Returns how long a device usually keeps a record, such as the period of its exports. `arrivals` are in the order of
 /// delivery.
-pub(crate) fn usual_delay_ms(arrivals: &[Arrival]) -> u64 {
+pub fn usual_delay_ms(arrivals: &[Arrival]) -> u64 {
     let recent = deliveries(arrivals).rev().take(DELAY_SAMPLES);
     let mut delays_ms = Vec::from_iter(recent.filter_map(|delivery| delivery.iter().map(lag_ms).max()));
     delays_ms.sort_unstable();

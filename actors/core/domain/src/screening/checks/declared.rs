@@ -102,7 +102,7 @@ impl Finding {
 
 impl Inspection {
     /// Returns the finding that the containers of a bill together exceed its mass.
-    pub(crate) fn bill_overload(&self) -> Option<&Finding> {
+    pub fn bill_overload(&self) -> Option<&Finding> {
         let is_overload = |facts: &Detail| facts.find("bill-mass-exceeded").is_some();
         self.findings
             .iter()
@@ -130,7 +130,7 @@ impl Inspection {
     }
 
     /// Returns the one of an amendment's `findings` that makes the mass impossible, or a measured value unreadable.
-    pub(crate) fn value_lost_by<'a>(&self, merged: &PackedManifest, findings: &'a [Finding]) -> Option<&'a Finding> {
+    pub fn value_lost_by<'a>(&self, merged: &PackedManifest, findings: &'a [Finding]) -> Option<&'a Finding> {
         DeclaredValue::ALL.into_iter().find_map(|value| {
             let finding = findings.iter().find(|finding| value.is_reported_by(finding))?;
             let mut amended = self.clone();
@@ -169,7 +169,7 @@ impl Inspection {
     }
 
     /// Returns whether a scan is the first measurement to be compared with an unreadable declared value.
-    pub(crate) fn meets_unread_value(&self, scan: &Scan, evidence: &[Evidence]) -> bool {
+    pub fn meets_unread_value(&self, scan: &Scan, evidence: &[Evidence]) -> bool {
         let is_sound = |item: &Evidence| match item.modality {
             Modality::Weighbridge => item
                 .final_step()

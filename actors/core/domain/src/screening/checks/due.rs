@@ -61,7 +61,7 @@ impl Inspection {
     }
 
     /// Returns the due sensors that have delivered nothing usable in this visit.
-    pub(crate) fn missing_due_sensors(&self) -> Vec<Modality> {
+    pub fn missing_due_sensors(&self) -> Vec<Modality> {
         mutant!(DeviceNotDue, return Vec::new());
         let mut sensors = self.due_sensors();
         if !sensors.is_empty() {
@@ -71,7 +71,8 @@ impl Inspection {
         sensors
     }
 
-    pub(crate) fn lacks_due_check(&self) -> bool {
+    /// Whether a due device has not measured the container.
+    pub fn lacks_due_check(&self) -> bool {
         !self.missing_due_sensors().is_empty()
     }
 
@@ -91,14 +92,14 @@ impl Inspection {
     }
 
     /// Whether only due checks, and perhaps an analyst, keep the container from its release.
-    pub(crate) fn awaits_only_due_checks(&self) -> bool {
+    pub fn awaits_only_due_checks(&self) -> bool {
         let is_routine = |blocker| matches!(blocker, Blocker::MissingEvidence | Blocker::ImageReview);
         self.stage == Stage::UnderReview && self.lacks_due_check() && self.is_releasable_but_for(is_routine)
     }
 
     /// Whether only input that is not overdue, or the rescan of a changed load, keeps the container from its release.
     /// An analyst or a due check may be outstanding too.
-    pub(crate) fn awaits_only_input_or_rescan(&self) -> bool {
+    pub fn awaits_only_input_or_rescan(&self) -> bool {
         let has_changed = self.has_rescan_order() && self.visit.lane_work.load_since.is_some();
         let is_routine = |blocker| match blocker {
             Blocker::AwaitedInput => self.open_waits().all(|wait| wait.since.is_some()),

@@ -115,7 +115,7 @@ impl Inspection {
     }
 
     /// Returns the gaps of a verdict on `evidence`. `due` lists the sensors of the lane.
-    pub(crate) fn find_gaps(&self, verdict: &Verdict, evidence: &[u32], due: Vec<Gap>) -> Vec<Gap> {
+    pub fn find_gaps(&self, verdict: &Verdict, evidence: &[u32], due: Vec<Gap>) -> Vec<Gap> {
         let of_sensor = |sensor: Modality| {
             let positions = evidence.iter().copied();
             positions.filter(move |position| self.evidence[*position as usize].evidence.modality == sensor)
@@ -147,13 +147,13 @@ impl Inspection {
     }
 
     /// Returns the required sensors that the conclusion lacked.
-    pub(crate) fn required_gaps(&self) -> impl Iterator<Item = Modality> {
+    pub fn required_gaps(&self) -> impl Iterator<Item = Modality> {
         let gaps = self.conclusion.iter().flat_map(|item| &item.verdict.gaps);
         gaps.filter(|gap| gap.required).map(|gap| gap.modality)
     }
 
     /// Returns whether the conclusion lacked a required sensor, and no scan, examination or waiver has made up for it.
-    pub(crate) fn has_open_gaps(&self) -> bool {
+    pub fn has_open_gaps(&self) -> bool {
         self.required_gaps()
             .any(|sensor| !self.is_replaced_by_examination(sensor))
             && self.visit.lane_work.completion.is_none()

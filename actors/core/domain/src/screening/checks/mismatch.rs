@@ -58,7 +58,7 @@ impl Inspection {
 
     /// Returns whether the last release by officers covers the mass mismatches in `evidence`, or `None` if there is no
     /// such release or mismatch. It covers only the amount that was measured before it, most precisely.
-    pub(crate) fn is_mass_signed_off(&self, evidence: &[Evidence]) -> Option<bool> {
+    pub fn is_mass_signed_off(&self, evidence: &[Evidence]) -> Option<bool> {
         let release = self
             .adjudications
             .last()
@@ -78,7 +78,7 @@ impl Inspection {
 
 impl Reason {
     /// Returns whether the reason is a mass that differs from the declared one.
-    pub(crate) fn is_mass_mismatch(&self) -> bool {
+    pub fn is_mass_mismatch(&self) -> bool {
         finding_code(self).is_some_and(is_mass_code)
     }
 }

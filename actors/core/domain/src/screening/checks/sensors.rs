@@ -69,7 +69,7 @@ impl Measurement<'_> {
 }
 
 /// The current sensor evidence of a visit, except that of trial lanes.
-pub(crate) struct Measurements<'a> {
+pub struct Measurements<'a> {
     case: &'a Inspection,
     policy: Option<&'a Policy>,
     required: Vec<Modality>,
@@ -80,7 +80,7 @@ pub(crate) struct Measurements<'a> {
 
 impl<'a> Measurements<'a> {
     /// Without a policy, only the sensors that the conclusion lacked count as required.
-    pub(crate) fn of(case: &'a Inspection, policy: Option<&'a Policy>) -> Self {
+    pub fn of(case: &'a Inspection, policy: Option<&'a Policy>) -> Self {
         let of_pass = case.evidence_set().into_iter();
         let of_pass = of_pass.filter(|position| case.evidence[*position as usize].pass < FIRST_SCAN_PASS);
         let of_scans =
@@ -123,7 +123,7 @@ impl<'a> Measurements<'a> {
     }
 
     /// Returns the sensors that have a check.
-    pub(crate) fn sensors(&self) -> impl Iterator<Item = Modality> {
+    pub fn sensors(&self) -> impl Iterator<Item = Modality> {
         let mut sensors = BTreeSet::from(MAIN_SENSORS);
         sensors.extend(&self.required);
         sensors.extend(self.case.waived_scan().iter().flat_map(|waived| &waived.sensors));
@@ -177,7 +177,7 @@ impl<'a> Measurements<'a> {
     }
 
     /// Returns a check that passes if `sensor` has delivered usable evidence, whatever that evidence shows.
-    pub(crate) fn coverage(&self, sensor: Modality) -> Check {
+    pub fn coverage(&self, sensor: Modality) -> Check {
         let due = self.gaps().filter(|gap| gap.modality == sensor);
         let (lane, source) = due.filter_map(|gap| gap.source.clone()).last().unzip();
         let check = Check {
@@ -296,7 +296,7 @@ impl<'a> Measurements<'a> {
     }
 
     /// Returns whether a camera's read of this visit differs from its number, however slightly.
-    pub(crate) fn has_differing_number(&self) -> bool {
+    pub fn has_differing_number(&self) -> bool {
         let mut counted = self.items.iter().filter(|item| !item.is_dismissed());
         counted.any(|item| item.finding(FindingCode::OcrMismatch).is_some())
     }
@@ -378,7 +378,7 @@ impl<'a> Measurements<'a> {
     }
 
     /// Returns the least that the goods weigh, in grams, if they were compared with a shared mass.
-    pub(crate) fn least_shared_load_g(&self) -> Option<u64> {
+    pub fn least_shared_load_g(&self) -> Option<u64> {
         let weighing = self.best(Modality::Weighbridge).filter(|item| item.problem.is_none())?;
         let error_kg = weighing.within_bill_kg("sigma_kg")?.saturating_mul(3);
         weighing

@@ -21,7 +21,7 @@ const TARE_ERROR_G: u64 = 1_000_000;
 ///
 /// Stores only data that cannot be derived from the current declarations, so most visits have the default value.
 #[derive(Debug, Clone, PartialEq, Default)]
-pub(crate) struct Baseline {
+pub struct Baseline {
     /// A copy of each current declaration, with the cargo that it had at the time of the baseline. Empty if no
     /// declaration has changed.
     originals: Vec<PackedManifest>,
@@ -37,7 +37,8 @@ pub(crate) struct Baseline {
 canonical!(struct Baseline { originals, locked_mass_g, accepted_seals, accepted_masses_g });
 
 impl Baseline {
-    pub(crate) const UNCHANGED: &'static Self = &Self {
+    /// The baseline of a visit whose documents have not changed.
+    pub const UNCHANGED: &'static Self = &Self {
         originals: Vec::new(),
         locked_mass_g: None,
         accepted_seals: Vec::new(),
@@ -45,7 +46,7 @@ impl Baseline {
     };
 
     /// The `current` declarations without their amendments, in the same order.
-    pub(crate) fn originals<'a>(&'a self, current: &'a [PackedManifest]) -> &'a [PackedManifest] {
+    pub fn originals<'a>(&'a self, current: &'a [PackedManifest]) -> &'a [PackedManifest] {
         if self.originals.is_empty() {
             current
         } else {
@@ -56,7 +57,7 @@ impl Baseline {
 
 impl VisitDocuments<'_> {
     /// Returns the baseline for a decision that took all current documents into account.
-    pub(crate) fn baseline_accepting_all(&self) -> Baseline {
+    pub fn baseline_accepting_all(&self) -> Baseline {
         let seals = self.plans_and_reports().flat_map(seal_keys);
         let seals = BTreeSet::from_iter(seals.chain(self.customs_seals.iter().map(|seal| search_key(seal))));
         let masses = BTreeSet::from_iter(self.plans_and_reports().filter_map(|item| self.whole_load_mass_g(item)));
@@ -68,7 +69,7 @@ impl VisitDocuments<'_> {
     }
 
     /// Returns the baseline after a revision. The arguments are those of [`Self::compare_revision`].
-    pub(crate) fn baseline_after(&self, new: Option<&PackedManifest>, index: Option<u32>) -> Option<Baseline> {
+    pub fn baseline_after(&self, new: Option<&PackedManifest>, index: Option<u32>) -> Option<Baseline> {
         let mut next = self.baseline?.clone();
         next.locked_mass_g = self
             .is_selection_final

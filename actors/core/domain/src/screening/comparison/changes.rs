@@ -16,7 +16,8 @@ const SEAL_ENDING_MIN: usize = 5;
 
 /// What a difference implies, besides the response that the policy chooses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Implication {
+pub enum Implication {
+    /// Nothing follows.
     None,
     /// Earlier scans no longer count. Has the stated time of the move that showed the change, if any.
     LoadChanged(Option<Timestamp>),

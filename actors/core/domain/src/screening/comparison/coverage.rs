@@ -16,17 +16,18 @@ const OMITTED_MASS_MIN_G: u64 = 200_000;
 
 /// The carrier's goods that other documents of the same cargo do not confirm.
 #[derive(Default)]
-pub(crate) struct Coverage {
+pub struct Coverage {
     /// Whether an item matches by neither heading nor words. It may still be the same goods, described differently.
     pub(crate) has_unmatched_item: bool,
     /// Whether such an item's mass is missing from the declarations too, so that no other wording explains it.
-    pub(crate) has_omitted_item: bool,
+    pub has_omitted_item: bool,
     /// Describes the controlled goods that no reading of the other documents includes.
     pub(super) omissions: Vec<Detail>,
 }
 
 impl Coverage {
-    pub(crate) fn of(documents: &[PackedManifest], reading: TextReading) -> Self {
+    /// Compares the carrier's goods with the visit's other documents.
+    pub fn of(documents: &[PackedManifest], reading: TextReading) -> Self {
         let mut coverage = Self::default();
         if documents.len() < 2 {
             return coverage;

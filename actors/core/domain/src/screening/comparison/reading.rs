@@ -12,11 +12,11 @@ const CONTROLLED_CHAPTERS: [&str; 3] = ["24", "36", "93"];
 
 /// How descriptions are read.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) enum TextReading {
+pub enum TextReading {
     /// Only the goods' words and labelled codes count.
     #[default]
     Parsed,
-    /// Like `Parsed`, with [`LeadingQualifiers::All`]. Used in cluster version 7.
+    /// Like `Parsed`, with `LeadingQualifiers::All`. Used in cluster version 7.
     ParsedV7,
     /// Every word counts, and no code does. Used before cluster version 7.
     Literal,

@@ -34,7 +34,7 @@ pub fn first_stop(policy: &Policy, case: &FusionCase<'_>, through: SampleNo) -> 
 
 impl FusionRule {
     /// The rule of a cluster version.
-    pub(crate) fn of_version(version: u32) -> Self {
+    pub fn of_version(version: u32) -> Self {
         let is_active = |rule: Rule| version >= rule.since().number();
         if is_active(Rule::FailedChecksStop) {
             Self::Checked

@@ -65,7 +65,7 @@ macro_rules! differences {
             }
 
             /// Returns the code of the finding that records this difference.
-            pub(crate) fn code(self) -> FindingCode {
+            pub fn code(self) -> FindingCode {
                 match self { $(Self::$variant => FindingCode::$code,)* }
             }
         }
@@ -107,7 +107,7 @@ impl FromStr for Difference {
 
 impl Policy {
     /// Returns the response to a kind of difference, if the policy sets one.
-    pub(crate) fn response_to(&self, difference: Difference) -> Option<Response> {
+    pub fn response_to(&self, difference: Difference) -> Option<Response> {
         let configured = self.differences.iter().find(|(kind, _)| *kind == difference);
         configured.map(|(_, response)| *response)
     }

@@ -78,7 +78,7 @@ impl ImageReviewPolicy {
     }
 
     /// Returns whether this policy could skip a first or second reading that `old` requires.
-    pub(crate) fn is_weaker_than(&self, old: &Self) -> bool {
+    pub fn is_weaker_than(&self, old: &Self) -> bool {
         let relaxes_score_threshold = old
             .score_from
             .is_some_and(|old| self.score_from.is_none_or(|new| new > old));

@@ -78,7 +78,7 @@ impl Inspection {
     /// Returns whether the active policy's verdict overrides the canary's: either for a nuclear reason, or because
     /// evidence that the active policy requires is missing, inconclusive, stale, drifting or not authentic. A canary
     /// must never release such a container (invariant P7).
-    pub(crate) fn active_overrides_canary(&self, policy: &Policy, active: &Verdict, candidate: &Verdict) -> bool {
+    pub fn active_overrides_canary(&self, policy: &Policy, active: &Verdict, candidate: &Verdict) -> bool {
         let unmet_requirements = active.reasons.iter().filter(|reason| match reason {
             Reason::Missing { .. } | Reason::NotSeen { .. } | Reason::Stale { .. } | Reason::Drifting { .. } => true,
             Reason::Found { code, .. } => code.is_about_delivery(),
@@ -179,7 +179,8 @@ pub struct Tally {
 canonical!(struct Tally { counts, nuclear, skipped, disagreements });
 
 impl Tally {
-    pub(crate) fn add(&mut self, comparison: &Comparison) {
+    /// Counts a comparison.
+    pub fn add(&mut self, comparison: &Comparison) {
         let Some(candidate) = comparison.candidate else {
             self.skipped += 1;
             return;

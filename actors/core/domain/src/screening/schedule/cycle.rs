@@ -40,12 +40,12 @@ impl CycleMeter {
     }
 
     /// Returns the time since the latest call-up of the busy lane, or 0 if it was not busy.
-    pub(crate) fn running_cycle_ms(&self, now: Timestamp) -> u64 {
+    pub fn running_cycle_ms(&self, now: Timestamp) -> u64 {
         self.busy_since.map_or(0, |since| now.millis_since(since))
     }
 
     /// Returns the mean cycle in seconds, once enough cycles are measured to publish times that depend on it.
-    pub(crate) fn settled_mean_s(&self) -> Option<u32> {
+    pub fn settled_mean_s(&self) -> Option<u32> {
         self.mean_s().filter(|_| self.cycles >= AVERAGED_CYCLES / 4)
     }
 

@@ -69,7 +69,7 @@ impl Budget {
 
     /// Like [`Self::probability_ppm`], but a container with an indicator may overdraw the budget. Otherwise a few lucky
     /// draws among ordinary containers would cost it its scan. Later draws repay the debt.
-    pub(crate) fn probability_for_ppm(&self, policy: &SelectionPolicy, selection: &Selection) -> u32 {
+    pub fn probability_for_ppm(&self, policy: &SelectionPolicy, selection: &Selection) -> u32 {
         let mut budget = self.clone();
         if !selection.indicators.is_empty() {
             budget.credit -= self.credit.clamp(-INDICATOR_OVERDRAFT, 0);
@@ -164,7 +164,8 @@ impl DailyCounts {
         self.mandatory.saturating_mul(CERTAIN_PPM.into()) > self.budget_ppm
     }
 
-    pub(crate) fn add(&mut self, selection: &Selection) {
+    /// Counts a selection in its category of the budget.
+    pub fn add(&mut self, selection: &Selection) {
         match selection.budget_category() {
             Some(BudgetCategory::Random) => self.random += 1,
             Some(BudgetCategory::Risk) => {

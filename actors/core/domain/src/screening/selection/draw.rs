@@ -106,7 +106,7 @@ impl SecretKey {
 }
 
 /// Returns whether `key` is a valid public key that is not of small order.
-pub(crate) fn is_public_key(key: &PublicKey) -> bool {
+pub fn is_public_key(key: &PublicKey) -> bool {
     large_order_point(key).is_some()
 }
 
@@ -199,10 +199,14 @@ impl Draw {
 /// A proof that has yet to be verified, with everything that its verification depends on.
 #[derive(Debug, Clone)]
 pub struct UnverifiedDraw {
-    pub(crate) key: PublicKey,
-    pub(crate) equipment: EquipmentId,
-    pub(crate) visit: InspectionNo,
-    pub(crate) proof: Proof,
+    /// The public key that the proof must verify under.
+    pub key: PublicKey,
+    /// The container.
+    pub equipment: EquipmentId,
+    /// Its inspection.
+    pub visit: InspectionNo,
+    /// The proof.
+    pub proof: Proof,
 }
 
 impl UnverifiedDraw {
@@ -237,7 +241,7 @@ pub struct VerifiedDraws(BTreeMap<InspectionNo, VerifiedDraw>);
 
 impl VerifiedDraws {
     /// Returns the result of verifying `unverified`, if it is known.
-    pub(crate) fn get(&self, unverified: &UnverifiedDraw) -> Option<&Draw> {
+    pub fn get(&self, unverified: &UnverifiedDraw) -> Option<&Draw> {
         let VerifiedDraw { equipment, draw } = self.0.get(&unverified.visit)?;
         ((draw.key, equipment, draw.proof) == (unverified.key, &unverified.equipment, unverified.proof)).then_some(draw)
     }

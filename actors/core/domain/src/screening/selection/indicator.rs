@@ -20,7 +20,7 @@ pub struct Indicator {
 canonical!(struct Indicator { reason, source, weight });
 
 /// Adds the weights of `indicators` to `risk`.
-pub(crate) fn risk_with_indicators(risk: i32, indicators: &[Indicator]) -> i32 {
+pub fn risk_with_indicators(risk: i32, indicators: &[Indicator]) -> i32 {
     indicators
         .iter()
         .map(|indicator| indicator.weight)

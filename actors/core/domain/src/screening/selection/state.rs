@@ -32,7 +32,7 @@ pub struct Targeting {
     /// Two officers have waived controls.
     pub waived: bool,
     /// The waived controls. They apply again if the declaration changes.
-    pub(crate) suspended: Controls,
+    pub suspended: Controls,
     /// Examination records and their corrections, oldest first. The last record is authoritative.
     pub examinations: Vec<Arc<ExaminationRecord>>,
     /// The salted hashes that refer to the examination photos.
@@ -72,7 +72,8 @@ impl Targeting {
         Some(!record.examination.finds.is_empty())
     }
 
-    pub(crate) fn is_on_hold(&self) -> bool {
+    /// Whether a customs hold is in place.
+    pub fn is_on_hold(&self) -> bool {
         // Production builds use the last argument of `mutant!`. The one before it is a bug for mutation tests.
         mutant!(HoldOverlooked, false, self.hold.is_some())
     }
@@ -108,7 +109,7 @@ impl Inspection {
     }
 
     /// Returns whether the container is to be X-rayed, as opposed to passing a scanner by chance.
-    pub(crate) fn is_meant_for_scan(&self) -> bool {
+    pub fn is_meant_for_scan(&self) -> bool {
         self.required_controls().is_none_or(|required| required.controls.scan)
     }
 
@@ -149,7 +150,7 @@ impl Inspection {
     }
 
     /// Returns the tier of a conclusion's verdict, ignoring a hold that has since been lifted.
-    pub(crate) fn tier_without_lifted_hold(&self, verdict: &Verdict) -> Tier {
+    pub fn tier_without_lifted_hold(&self, verdict: &Verdict) -> Tier {
         let is_hold = |reason: &Reason| {
             matches!(
                 reason,
@@ -167,7 +168,7 @@ impl Inspection {
     }
 
     /// Returns whether the stage results solely from the selection, a hold or a scan, with no lane or officer involved.
-    pub(crate) fn is_decided_without_lane_or_officer(&self) -> bool {
+    pub fn is_decided_without_lane_or_officer(&self) -> bool {
         (self.targeting.selection.is_some() || self.is_unannounced() || self.waived_scan().is_some())
             && matches!(self.stage, Stage::Released | Stage::UnderReview | Stage::Held)
             && self.conclusion.is_none()

@@ -176,7 +176,7 @@ impl Expr {
     }
 
     /// Returns the strings that this expression compares with a goods description.
-    pub(crate) fn description_terms(&self) -> Vec<&str> {
+    pub fn description_terms(&self) -> Vec<&str> {
         match self {
             Self::Binary(_, left, right) => match (&**left, &**right) {
                 (text, Self::String(term)) | (Self::String(term), text) if text.is_description() => vec![term],

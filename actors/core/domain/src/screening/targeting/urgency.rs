@@ -26,7 +26,7 @@ canonical!(struct Urgency { priority, due_within_ms });
 
 /// Tracks the origin of a container's priority and deadline, from the first rule that matches it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(crate) struct AppliedUrgency {
+pub struct AppliedUrgency {
     /// The deadline without rules.
     stated_due_at: Option<Timestamp>,
     /// The time from being ready to the deadline, if a rule set it. It outlasts the rule, so that the deadline still
@@ -45,7 +45,7 @@ impl Urgency {
     }
 
     /// Returns the higher priority and the shorter time.
-    pub(crate) fn strictest(self, other: Self) -> Self {
+    pub fn strictest(self, other: Self) -> Self {
         Self {
             priority: self.priority.max(other.priority),
             due_within_ms: self.due_within_ms.into_iter().chain(other.due_within_ms).min(),
@@ -55,7 +55,7 @@ impl Urgency {
 
 impl Amendment {
     /// Returns whether this sets a priority or a deadline. If the cluster wrote it, it comes from a rule.
-    pub(crate) fn sets_urgency(&self) -> bool {
+    pub fn sets_urgency(&self) -> bool {
         self.priority.is_some() || self.due_at.is_some()
     }
 }
@@ -69,7 +69,7 @@ impl Inspection {
 
     /// Returns the amendment that `urgency` requires, if any. The first match is logged even if it changes no value,
     /// because later amendments are final from then on.
-    pub(crate) fn amendment_for(&self, urgency: Urgency) -> Option<Amendment> {
+    pub fn amendment_for(&self, urgency: Urgency) -> Option<Amendment> {
         let is_first_match = self.visit.lane_work.urgency.is_none();
         let applied = self.visit.lane_work.urgency.unwrap_or_default();
         let priority = (urgency.priority > 0 && !applied.is_priority_final)

@@ -48,7 +48,7 @@ impl Default for WeeklyHours {
 
 impl WeeklyHours {
     /// Returns whether these hours survive a round trip through their text. Decoded ones may not.
-    pub(crate) fn is_valid(&self) -> bool {
+    pub fn is_valid(&self) -> bool {
         self.to_string().parse::<Self>().is_ok_and(|parsed| parsed == *self)
     }
 

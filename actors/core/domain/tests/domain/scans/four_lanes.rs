@@ -31,13 +31,13 @@ use portcullis_domain::image_review::ImageReviewPolicy;
 use portcullis_domain::image_review::ImageVerdict::{self, Clear, Suspicious, Unreadable};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::instruction::Instruction;
-use portcullis_domain::ledger::RecordTask;
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::outcome::RefusalReason;
 use portcullis_domain::placement::shard_of;
 use portcullis_domain::policy::{CERTAIN_PPM, FindingRule, Policy};
 use portcullis_domain::scan::placeholder_number;
 use portcullis_domain::schedule::CandidateLane;
+use portcullis_ledger::RecordTask;
 
 use super::*;
 

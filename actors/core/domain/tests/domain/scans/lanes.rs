@@ -5,11 +5,11 @@ use portcullis_domain::command::{AbortCause, RolloutCommand};
 use portcullis_domain::drift::ChartKey;
 use portcullis_domain::id::{EntryNo, LaneId};
 use portcullis_domain::lane::LaneSpec;
-use portcullis_domain::ledger::{Scanner, ScannerState};
 use portcullis_domain::outcome::RefusalReason;
 use portcullis_domain::policy::{DriftBaseline, Policy, WeightBaseline};
 use portcullis_domain::rollout::{Band, Canary};
 use portcullis_driver::LedgerDriver;
+use portcullis_ledger::{Scanner, ScannerState};
 
 use super::*;
 use crate::selection::port::{CommandResult, PASSIVE_LANE};
@@ -618,8 +618,7 @@ fn faulty_records_raise_one_alarm_until_a_sound_record_arrives() {
             }
             let alarm = port.ledger.alarms().get(&key);
             assert_eq!(alarm.is_some_and(|alarm| alarm.returned_at.is_none()), is_faulty);
-            let restored: portcullis_domain::ledger::Ledger =
-                codec::from_bytes(&codec::to_bytes(&port.ledger)).unwrap();
+            let restored: portcullis_ledger::Ledger = codec::from_bytes(&codec::to_bytes(&port.ledger)).unwrap();
             assert!(restored.scanners().eq(port.ledger.scanners()));
         }
     }

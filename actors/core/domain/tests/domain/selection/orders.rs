@@ -1,6 +1,6 @@
 //! Tests scan orders, and the exits of an office that only observes.
 
-use portcullis_domain::ledger::OrderEffect;
+use portcullis_ledger::OrderEffect;
 
 use super::port::CommandResult;
 use super::*;

@@ -15,7 +15,6 @@ use portcullis_domain::evidence::{Evidence, Modality, ThreatFamily};
 use portcullis_domain::examination::{Examination, Find, Method};
 use portcullis_domain::id::{CommandNo, Digest, EntryNo, InspectionNo, LaneId};
 use portcullis_domain::inspection::{Inspection, Ruling, Stage};
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::manifest::{GoodsItem, Manifest};
 use portcullis_domain::outcome::{Answer, Refusal, RefusalReason};
 use portcullis_domain::placement::ActorKey;
@@ -26,6 +25,7 @@ use portcullis_domain::selection::{Channel, SelectionInputs, SelectionPolicy};
 use portcullis_domain::targeting::{Action, BinaryOp, Condition, Expr, Field, RuleSpec};
 use portcullis_domain::version::{Rule, Version};
 use portcullis_driver::{LedgerDriver, build};
+use portcullis_ledger::Ledger;
 
 /// The key from which each visit's random value for sampling is derived.
 pub(crate) const DRAW_SECRET: SecretKey = SecretKey([9; 32]);

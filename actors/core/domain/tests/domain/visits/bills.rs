@@ -6,9 +6,9 @@ use portcullis_domain::detail;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::{Modality, SampleFinding};
 use portcullis_domain::id::SampleNo;
-use portcullis_domain::overdue::{Deadlines, alarm_changes};
 use portcullis_domain::routing::BillNo;
 use portcullis_driver::build;
+use portcullis_ledger::overdue::{Deadlines, alarm_changes};
 
 use super::reports::{RIFLES, alarm_kinds, house_manifest};
 use super::*;

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use portcullis_domain::codec::from_bytes;
 use portcullis_domain::equipment::EquipmentId;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::report::ReportKind::GateOut;
+use portcullis_ledger::Ledger;
 
 use super::reports::{RIFLES, house_manifest, move_report, report_command, with_goods, with_move_time, with_seal};
 use super::*;

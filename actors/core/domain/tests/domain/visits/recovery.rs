@@ -3,13 +3,13 @@
 //! This period is the freeze. During it, the ledger keeps a numbered checklist of recovery entries, one for each thing
 //! that may have been lost since the backup. The officers must resolve or accept every entry.
 
-use portcullis_domain::audit::Audit;
 use portcullis_domain::command::RecoveryCommand;
 use portcullis_domain::id::{BootId, ClusterId, NodeId};
 use portcullis_domain::placement::ActorKey;
 use portcullis_domain::recovery::{EntryState, Lost};
 use portcullis_domain::report::ReportKind;
 use portcullis_domain::ruling::PENDING_RULING_TTL_MS;
+use portcullis_ledger::audit::Audit;
 
 use super::reports::{move_report, port_with_import, report_command, submit_move, with_move_time};
 use super::*;

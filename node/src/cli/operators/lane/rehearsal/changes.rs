@@ -6,7 +6,7 @@ use clap::Args;
 use portcullis_config::{PortClosure, PortFile, PortLane};
 use portcullis_domain::calendar::WeeklyHours;
 use portcullis_domain::id::{InvalidId, LaneId};
-use portcullis_domain::ledger::OUTLOOK_MS;
+use portcullis_ledger::OUTLOOK_MS;
 use portcullis_proto::v1;
 use portcullis_proto::v1::tried_change::Kind;
 

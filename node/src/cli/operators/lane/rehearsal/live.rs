@@ -4,7 +4,7 @@ use std::path::Path;
 
 use portcullis_client::nodes::TimeoutSplit;
 use portcullis_domain::id::Timestamp;
-use portcullis_domain::ledger::OUTLOOK_MS;
+use portcullis_ledger::OUTLOOK_MS;
 use portcullis_proto::v1;
 use portcullis_proto::v1::tried_change::Kind;
 use portcullis_wire::what_if::decode_figures;

@@ -30,7 +30,7 @@ pub(crate) fn join_causes(latest: &Detail, earlier: &Detail) -> Option<Detail> {
 }
 
 /// Returns the words by which an exit alarm's cause was recognised.
-pub(crate) fn exit_phrase(has_inspection: bool) -> &'static str {
+pub fn exit_phrase(has_inspection: bool) -> &'static str {
     if has_inspection {
         "left and is"
     } else {
@@ -38,11 +38,13 @@ pub(crate) fn exit_phrase(has_inspection: bool) -> &'static str {
     }
 }
 
-pub(crate) fn is_inferred_gate(gate: &str) -> bool {
+/// Whether the gate's text marks an exit that was inferred rather than reported.
+pub fn is_inferred_gate(gate: &str) -> bool {
     gate.starts_with(INFERRED_GATE_PREFIX)
 }
 
-pub(crate) fn is_reported_exit(finding: &Finding) -> bool {
+/// Whether the finding is of an exit without a release that a gate reported.
+pub fn is_reported_exit(finding: &Finding) -> bool {
     finding.code == FindingCode::LeftUnreleased && !finding.detail.contains(INFERRED_GATE_PREFIX)
 }
 

@@ -2,7 +2,7 @@
 
 use portcullis_domain::codec::from_bytes;
 use portcullis_domain::id::ClusterId;
-use portcullis_domain::ledger::Ledger;
+use portcullis_ledger::Ledger;
 
 use super::*;
 

@@ -1,6 +1,6 @@
 //! Property tests over random command histories, and tests that the audit detects forged logs.
 
-use portcullis_domain::audit::Audit;
+use portcullis_ledger::audit::Audit;
 
 use super::*;
 

@@ -7,11 +7,11 @@ use portcullis_detectors::DeclaredContainer;
 use portcullis_domain::command::{ExternalBody, ScanCommand};
 use portcullis_domain::evidence::{DetectionCapability, Modality};
 use portcullis_domain::id::Timestamp;
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::policy::Policy;
 use portcullis_domain::scan::{FileKind, Scan, ScannerSpec};
 use portcullis_domain::version::Version;
 use portcullis_driver::LedgerDriver;
+use portcullis_ledger::Ledger;
 use portcullis_scans::health::inspect_files;
 use portcullis_scans::originals::{Originals, ScanSubject};
 use portcullis_scans::{sensor_evidence, with_sample_numbers};
@@ -59,10 +59,12 @@ fn intake(record: &v1::ScanRecord) -> Scan {
 fn intake_by(ledger: &Ledger, record: &v1::ScanRecord) -> Scan {
     let submission = decode_record(record.clone()).unwrap();
     let mut scan = submission.to_scan(Default::default(), false, ledger, Timestamp);
+    let usual_rate = ledger.usual_background_rate(&scan.origin);
     inspect_files(
         &mut scan,
         &[(0, submission.files[0].kind, &record.files[0].content)],
-        ledger,
+        usual_rate,
+        ledger.version(),
     );
     scan
 }

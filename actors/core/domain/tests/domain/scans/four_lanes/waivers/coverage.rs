@@ -1,7 +1,7 @@
 //! A waiver covers only the X-ray and only containers that have arrived, and yields to orders and alarms.
 
 use portcullis_domain::codec::from_bytes;
-use portcullis_domain::ledger::{Ledger, OrderEffect};
+use portcullis_ledger::{Ledger, OrderEffect};
 
 use super::*;
 
