@@ -378,6 +378,6 @@ async fn a_drill_takes_away_the_gateways_machine_only_if_another_can_take_over()
     wait_until_drill_can_start(&[&drill, "--endpoint", &office.cluster.endpoint(3)]).await;
     let report = office.run(&format!("drill run {drill}")).await.ok_json();
     assert_eq!(report["verdict"], "passed", "{report}");
-    assert!(report.to_string().contains("node-2 held the lease after"), "{report}");
+    assert!(report.to_string().contains("node-2 had the lease after"), "{report}");
     office.wait_for_lease(2, 3).await;
 }
