@@ -19,7 +19,7 @@ use tonic_health::pb::health_client::HealthClient;
 
 use crate::support::{
     Cluster, DEADLINE, RpcRefusal, TestDevice, announce_request, announce_visit, deadline, eventually, full_lane,
-    portal_only_lane, request_context,
+    portal_only_lane, portcullis, request_context,
 };
 
 /// Containers announced for this terminal are never scanned, so their state is stable.
@@ -33,6 +33,7 @@ async fn nodes_respond_consistently_and_survive_leader_and_full_cluster_crashes(
 
     let first = announce_request("req-1", "MSKU1234565", LANELESS_TERMINAL);
     let response = write_through_follower_is_visible_to_linearizable_reads(&cluster, &first).await;
+    assert_commands_read(&cluster, cluster.follower().await, true).await;
     let refused = refusals_are_identical_on_retry(&cluster, response.inspection).await;
     pagination_works_across_nodes(&cluster).await;
     a_lane_closes_and_opens(&cluster).await;
@@ -60,6 +61,7 @@ async fn nodes_respond_consistently_and_survive_leader_and_full_cluster_crashes(
     cluster.kill_all().await;
     cluster.node(1).start();
     node_without_quorum_serves_only_local_reads(&cluster, 1).await;
+    assert_commands_read(&cluster, 1, false).await;
     for id in [2, 3] {
         cluster.node(id).start();
     }
@@ -631,4 +633,21 @@ async fn node_without_quorum_serves_only_local_reads(cluster: &Cluster, id: u64)
     );
     let outcome = WriteFailure::from_status(&written.unwrap_err());
     assert!(outcome.retry_delay().is_some(), "the write is retryable: {outcome:?}");
+}
+
+/// With a quorum, a command must not miss a write that another node acknowledged. Without one, it must still respond.
+async fn assert_commands_read(cluster: &Cluster, node: u64, linearizable: bool) {
+    let endpoint = cluster.endpoint(node);
+    for command in ["inspection ls", "lane ls", "alarm ls"] {
+        let arguments = Vec::from_iter(command.split(' ').chain(["-o", "json", "--endpoint", &endpoint]));
+        // On a busy machine, the quorum may take longer than the command waits.
+        eventually(command, async || {
+            let response = portcullis(&arguments, DEADLINE).await.ok_json();
+            let is_linearizable = response["read_point"]["linearizable"] == true;
+            (is_linearizable == linearizable)
+                .then_some(())
+                .ok_or(response.to_string())
+        })
+        .await;
+    }
 }

@@ -1,6 +1,6 @@
 //! Sends requests to the cluster and converts errors into user-facing failures.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use portcullis_client::identity::is_encrypted;
 use portcullis_client::nodes::{CallError, FailoverClient, TimeoutSplit, read_retry_delay};
@@ -12,6 +12,9 @@ use tonic::{Code, Request, Status};
 use tonic_types::StatusExt as _;
 
 use crate::failure::{CallKind, Exit, FailedWriteOutcome, Failure, retry_write_hint};
+
+/// How long `Cluster::read_latest` waits for a quorum. An election takes less.
+const QUORUM_WAIT: Duration = Duration::from_secs(1);
 
 /// The cluster client used by CLI commands.
 pub struct Cluster {
@@ -89,6 +92,21 @@ impl Cluster {
         let kind = request.request_id().map_or(CallKind::Read, CallKind::Write);
         let response = self.nodes.call_with_split(request, split).await;
         response.map_err(|error| self.failure_for(&error, kind))
+    }
+
+    /// Sends the read that `request` builds for a consistency level. The response includes every acknowledged write,
+    /// whichever node gives it. Without a quorum it has what that node knows, so that people can still look during an outage.
+    pub async fn read_latest<R: Call>(&self, request: impl Fn(i32) -> R) -> Result<R::Answer, Failure> {
+        let started = Instant::now();
+        let impatient = self.with_timeout(QUORUM_WAIT.min(self.timeout() / 2));
+        match impatient.call(&request(v1::Consistency::Lease.into())).await {
+            Err(failure) if failure.exit == Exit::Unreachable => {}
+            response => return response,
+        }
+        let remaining = self.timeout().saturating_sub(started.elapsed()).max(self.timeout() / 2);
+        self.with_timeout(remaining)
+            .call(&request(v1::Consistency::Local.into()))
+            .await
     }
 
     /// Returns the cluster status from the first node that responds.

@@ -238,16 +238,11 @@ pub(crate) async fn run(cluster: &Cluster, output: &mut Output, command: Privacy
         } => {
             // `--reason` means that this is an update. An update writes back the current value of any period that was
             // not specified, so it must read the latest settings.
-            let consistency = if reason.is_some() {
-                v1::Consistency::Quorum
-            } else {
-                v1::Consistency::Local
+            let request = |consistency| v1::GetPrivacySettingsRequest { consistency };
+            let settings = match reason {
+                Some(_) => cluster.call(&request(v1::Consistency::Quorum.into())).await?,
+                None => cluster.read_latest(request).await?,
             };
-            let settings = cluster
-                .call(&v1::GetPrivacySettingsRequest {
-                    consistency: consistency.into(),
-                })
-                .await?;
             let Some(reason) = reason else {
                 output.print_document(
                     || to_json("GetPrivacySettingsResponse", &settings),

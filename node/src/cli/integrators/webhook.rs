@@ -295,8 +295,9 @@ async fn send_test_event(cluster: &Cluster, output: &mut Output, name: String) -
 }
 
 async fn list(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
-    let consistency = v1::Consistency::Local.into();
-    let response = cluster.call(&v1::ListWebhooksRequest { consistency }).await?;
+    let response = cluster
+        .read_latest(|consistency| v1::ListWebhooksRequest { consistency })
+        .await?;
     // `live` means that the status came from the leader.
     if !response.live && !response.webhooks.is_empty() {
         print_stderr("warning: the leader did not respond, so this shows the committed cursors");

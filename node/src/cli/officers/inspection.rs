@@ -39,18 +39,18 @@ pub(crate) async fn ls(cluster: &Cluster, output: &mut Output, filter: ListFilte
     let mut page_token = String::new();
     let mut read_point;
     loop {
-        let request = v1::ListInspectionsRequest {
+        let request = |consistency| v1::ListInspectionsRequest {
             stages: stages.clone(),
             terminal: filter.terminal.clone().unwrap_or_default(),
             equipment_id_prefix: filter.equipment.clone().unwrap_or_default(),
             equipment_id: String::new(),
             unpassed_checks: filter.unpassed_checks,
             page_size: u32::try_from(PAGE_SIZE.min(limit - inspections.len())).unwrap_or(u32::MAX),
-            page_token,
-            consistency: v1::Consistency::Local.into(),
+            page_token: page_token.clone(),
+            consistency,
             view: v1::InspectionView::Basic as i32,
         };
-        let page = cluster.call(&request).await?;
+        let page = cluster.read_latest(request).await?;
         inspections.extend(page.inspections);
         page_token = page.next_page_token;
         read_point = page.read_point;
@@ -222,11 +222,11 @@ async fn fetch_parties(
     if !may_call(cluster, "PrivacyService/GetParties").await? {
         return Ok(Vec::new());
     }
-    let request = v1::GetPartiesRequest {
+    let request = |consistency| v1::GetPartiesRequest {
         inspection: case.number,
-        consistency: v1::Consistency::Local.into(),
+        consistency,
     };
-    Ok(cluster.call(&request).await?.parties)
+    Ok(cluster.read_latest(request).await?.parties)
 }
 
 /// Fetches the risk indicators of a case's selection, if the caller may read them.
@@ -241,25 +241,30 @@ async fn fetch_indicators(
     if !may_call(cluster, "TargetingService/GetSelection").await? {
         return Ok(Vec::new());
     }
-    let request = v1::GetSelectionRequest {
+    let request = |consistency| v1::GetSelectionRequest {
         inspection: case.number,
-        consistency: v1::Consistency::Local.into(),
+        consistency,
     };
-    Ok(cluster.call(&request).await?.selection.unwrap_or_default().indicators)
+    Ok(cluster
+        .read_latest(request)
+        .await?
+        .selection
+        .unwrap_or_default()
+        .indicators)
 }
 
-/// Fetches an inspection from any reachable node, with local consistency.
+/// Fetches an inspection from any reachable node.
 pub(crate) async fn fetch_inspection(
     cluster: &Cluster,
     target: Target,
     view: v1::InspectionView,
 ) -> Result<v1::GetInspectionResponse, Failure> {
-    let request = v1::GetInspectionRequest {
-        target: Some(target),
-        consistency: v1::Consistency::Local.into(),
+    let request = |consistency| v1::GetInspectionRequest {
+        target: Some(target.clone()),
+        consistency,
         view: view as i32,
     };
-    cluster.call(&request).await
+    cluster.read_latest(request).await
 }
 
 /// Resolves `target` to an inspection number. A container ID selects its latest inspection.
@@ -328,17 +333,10 @@ pub(crate) async fn reject_inspection_number(cluster: &Cluster, text: &str) -> R
         return Ok(());
     };
     let override_hint = format!("if {text} is the ID of the container, add --container");
-    let find = async |target| {
-        let request = v1::GetInspectionRequest {
-            target: Some(target),
-            view: v1::InspectionView::Basic.into(),
-            ..Default::default()
-        };
-        match cluster.call(&request).await {
-            Ok(found) => Ok(found.inspection),
-            Err(failure) if failure.exit == Exit::NotFound => Ok(None),
-            Err(failure) => Err(failure.with_hint(override_hint.clone())),
-        }
+    let find = async |target| match fetch_inspection(cluster, target, v1::InspectionView::Basic).await {
+        Ok(found) => Ok(found.inspection),
+        Err(failure) if failure.exit == Exit::NotFound => Ok(None),
+        Err(failure) => Err(failure.with_hint(override_hint.clone())),
     };
     if find(parse_target(text, true)?).await?.is_some() {
         return Ok(());

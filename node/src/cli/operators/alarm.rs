@@ -92,11 +92,11 @@ Examples:
 pub(crate) async fn run(cluster: &Cluster, output: &mut Output, command: AlarmCommand) -> Result<Exit, Failure> {
     match command {
         AlarmCommand::Ls { shelved } => {
-            let request = v1::ListAlarmsRequest {
-                consistency: v1::Consistency::Local.into(),
+            let request = |consistency| v1::ListAlarmsRequest {
+                consistency,
                 with_shelved: shelved,
             };
-            let list = cluster.call(&request).await?;
+            let list = cluster.read_latest(request).await?;
             output.print_document(
                 || to_json("ListAlarmsResponse", &list),
                 |layout| format_alarms(&list.alarms, layout),

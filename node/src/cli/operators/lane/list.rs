@@ -26,11 +26,11 @@ pub(super) async fn ls(cluster: &Cluster, output: &mut Output, terminal: Option<
 
 /// Fetches the lanes of `terminal`, or all lanes if it is empty.
 pub(crate) async fn list_lanes(cluster: &Cluster, terminal: String) -> Result<v1::ListLanesResponse, Failure> {
-    let request = v1::ListLanesRequest {
-        terminal,
-        consistency: v1::Consistency::Local.into(),
+    let request = |consistency| v1::ListLanesRequest {
+        terminal: terminal.clone(),
+        consistency,
     };
-    cluster.call(&request).await
+    cluster.read_latest(request).await
 }
 
 const COLUMNS: [Column<'_>; 10] = [
