@@ -31,10 +31,12 @@ pub(crate) fn store_event(db: &Connection, entry: EntryNo, leaf: &Leaf) -> Resul
 
 /// Writes the fact row of each inspection, or deletes it if the facts are `None`, as they are for an exercise.
 pub(crate) fn store(db: &Connection, rows: impl Iterator<Item = (InspectionNo, Option<Facts>)>) -> Result<(), Error> {
-    let mut replace = db.prepare_cached("REPLACE INTO fact (no, active_ms, record) VALUES (?, ?, ?)")?;
+    let mut upsert = db.prepare_cached(
+        "INSERT INTO fact (no, active_ms, record) VALUES (?1, ?2, ?3) ON CONFLICT DO UPDATE SET active_ms = ?2, record = ?3",
+    )?;
     for (no, facts) in rows {
         match facts {
-            Some(facts) => replace.execute((
+            Some(facts) => upsert.execute((
                 no.0.cast_signed(),
                 saturating_i64(facts.last_active_at().0),
                 encode(&facts),

@@ -52,9 +52,11 @@ pub(crate) fn store(db: &Connection, case: &Inspection, is_deleted: bool) -> Res
     if let Some((heading, appearance)) = load {
         trees(db, heading).try_for_each(|tree| tree.insert((case.no, appearance)))?;
     }
-    let mut replace = db.prepare_cached("REPLACE INTO image (no, equipment, record) VALUES (?, ?, ?)")?;
+    let mut upsert = db.prepare_cached(
+        "INSERT INTO image (no, equipment, record) VALUES (?1, ?2, ?3) ON CONFLICT DO UPDATE SET equipment = ?2, record = ?3",
+    )?;
     let record = encode(&(is_retained, load));
-    replace.execute((case.no.0.cast_signed(), case.equipment.as_str(), record))?;
+    upsert.execute((case.no.0.cast_signed(), case.equipment.as_str(), record))?;
     Ok(())
 }
 

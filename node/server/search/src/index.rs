@@ -87,7 +87,10 @@ impl Index {
             opened => opened?,
         };
         // A power loss may undo the last transactions. That is safe, because the cursor is rolled back with them.
-        db.execute_batch("PRAGMA synchronous = NORMAL; PRAGMA journal_size_limit = 16777216;")?;
+        // Temporary files would put pages of the index outside the data directory.
+        db.execute_batch(
+            "PRAGMA synchronous = NORMAL; PRAGMA journal_size_limit = 16777216; PRAGMA temp_store = MEMORY;",
+        )?;
         self.damaged.store(false, Ordering::Relaxed);
         *writer = Some(db);
         Ok(cursor)

@@ -122,8 +122,10 @@ impl WriteBuffer {
     }
 
     fn flush(self, db: &Connection) -> Result<(), Error> {
-        let mut replace_inspection = db.prepare_cached(
-            "REPLACE INTO inspection (no, announced_ms, concluded, status, record) VALUES (?, ?, ?, ?, ?)",
+        // On a table with an index, `REPLACE` first copies each page that it changes into a statement journal.
+        let mut upsert_inspection = db.prepare_cached(
+            "INSERT INTO inspection (no, announced_ms, concluded, status, record) VALUES (?1, ?2, ?3, ?4, ?5)
+             ON CONFLICT DO UPDATE SET announced_ms = ?2, concluded = ?3, status = ?4, record = ?5",
         )?;
         let mut upsert_hour = db.prepare_cached(
             "INSERT INTO hour (hour, first, last) VALUES (?1, ?2, ?2) ON CONFLICT DO UPDATE SET last = ?2",
@@ -134,7 +136,7 @@ impl WriteBuffer {
                 i64::try_from(case.announced_at.0).unwrap_or(i64::MAX),
             );
             let is_concluded = case.conclusion.is_some();
-            replace_inspection.execute((no, announced, is_concluded, status::of(case), record::encode(case)))?;
+            upsert_inspection.execute((no, announced, is_concluded, status::of(case), record::encode(case)))?;
             images::store(db, case, self.deleted.contains(&case.no))?;
             if indexed_terms.is_none() {
                 upsert_hour.execute((announced / HOUR_MS, no))?;
