@@ -75,12 +75,12 @@ fn the_guides_have_at_most_40_000_words() {
 }
 
 #[test]
-fn the_written_reference_has_at_most_50_000_words() {
+fn the_written_reference_has_at_most_48_000_words() {
     let pages = manual_pages()
         .into_iter()
         .filter(|(path, _)| path.starts_with("reference/") && !GENERATED_PAGES.contains(&path.as_str()));
     let words: usize = pages.map(|(_, text)| text.split_whitespace().count()).sum();
-    assert!(words <= 50_000, "{words} words; see Documentation in CONTRIBUTING.md");
+    assert!(words <= 48_000, "{words} words; see Documentation in CONTRIBUTING.md");
 }
 
 #[test]
