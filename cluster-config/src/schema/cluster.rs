@@ -64,7 +64,7 @@ section! {
         pub locodes: Vec<String> {
             Texts, Absent("any port code is accepted"),
             "UN/LOCODEs of this port, such as `[\"NLRTM\"]`. A BAPLIE or CUSCAR skips the containers for other ports, \
-             and a COARRI from another port is refused.",
+             and a CODECO or COARRI the moves at other ports.",
             custom Vec<String> = |cluster| cluster.locodes.clone(),
         }
     }

@@ -40,7 +40,7 @@ fn vessel_report_yields_loading_or_discharge_and_skips_restows() {
 }
 
 #[test]
-fn a_vessel_report_of_an_unknown_kind_or_from_another_port_is_refused() {
+fn a_vessel_report_of_an_unknown_kind_is_refused_and_one_from_another_port_skipped() {
     const COARRI: &str = "COARRI:D:95B:UN";
     for (head, expected_error) in [("BGM+117+R+9'", "\"117\""), ("BGM+46+R+9'FTX+OSI++D'", "FTX+OSI")] {
         let error = try_read(enveloped(COARRI, &format!("{head}EQD+CN+A1'"))).unwrap_err();
