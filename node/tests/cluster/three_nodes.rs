@@ -638,12 +638,18 @@ async fn node_without_quorum_serves_only_local_reads(cluster: &Cluster, id: u64)
 /// With a quorum, a command must not miss a write that another node acknowledged. Without one, it must still respond.
 async fn assert_commands_read(cluster: &Cluster, node: u64, linearizable: bool) {
     let endpoint = cluster.endpoint(node);
-    for command in ["inspection ls", "lane ls", "alarm ls"] {
+    for command in ["inspection ls", "inspection show MSKU1234565", "lane ls"] {
         let arguments = Vec::from_iter(command.split(' ').chain(["-o", "json", "--endpoint", &endpoint]));
         // On a busy machine, the quorum may take longer than the command waits.
         eventually(command, async || {
-            let response = portcullis(&arguments, DEADLINE).await.ok_json();
+            let output = portcullis(&arguments, DEADLINE).await;
+            let response = output.ok_json();
             let is_linearizable = response["read_point"]["linearizable"] == true;
+            assert_eq!(
+                output.stderr.contains("may be out of date"),
+                !is_linearizable,
+                "{output:?}"
+            );
             (is_linearizable == linearizable)
                 .then_some(())
                 .ok_or(response.to_string())

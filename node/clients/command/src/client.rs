@@ -1,6 +1,7 @@
 //! Sends requests to the cluster and converts errors into user-facing failures.
 
-use std::time::{Duration, Instant};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use portcullis_client::identity::is_encrypted;
 use portcullis_client::nodes::{CallError, FailoverClient, TimeoutSplit, read_retry_delay};
@@ -13,15 +14,23 @@ use tonic_types::StatusExt as _;
 
 use crate::failure::{CallKind, Exit, FailedWriteOutcome, Failure, retry_write_hint};
 
-/// How long `Cluster::read_latest` waits for a quorum. An election takes less.
-const QUORUM_WAIT: Duration = Duration::from_secs(1);
+/// How long `Cluster::read_latest` waits for a quorum. That allows for an election.
+const QUORUM_WAIT: Duration = Duration::from_secs(3);
 
 /// The cluster client used by CLI commands.
 pub struct Cluster {
     nodes: FailoverClient,
+    lacks_quorum: AtomicBool,
 }
 
 impl Cluster {
+    fn from_nodes(nodes: FailoverClient) -> Self {
+        Self {
+            nodes,
+            lacks_quorum: AtomicBool::new(false),
+        }
+    }
+
     /// Creates a client for `endpoints`, with `timeout` per request. Blank endpoints are ignored.
     pub fn new(endpoints: &[String], timeout: Duration) -> Result<Self, Failure> {
         let endpoints = || {
@@ -35,14 +44,13 @@ impl Cluster {
         let nodes = FailoverClient::new(endpoints(), timeout).map_err(|invalid| {
             Failure::usage("--endpoint", invalid.to_string()).with_hint("use HOST:PORT, such as 127.0.0.1:7401")
         })?;
-        Ok(Self { nodes })
+        Ok(Self::from_nodes(nodes))
     }
 
     /// Pins requests to `cluster`, so that nodes of any other cluster reject them.
     #[must_use]
     pub fn pin_to_cluster(self, cluster: ClusterId) -> Self {
-        let nodes = self.nodes.pin_to_cluster(cluster);
-        Self { nodes }
+        Self::from_nodes(self.nodes.pin_to_cluster(cluster))
     }
 
     /// Builds a request for a streaming call, with the same metadata as unary calls.
@@ -53,8 +61,7 @@ impl Cluster {
     /// Returns a client that shares these connections but uses a different timeout.
     #[must_use]
     pub fn with_timeout(&self, timeout: Duration) -> Self {
-        let nodes = self.nodes.with_timeout(timeout);
-        Self { nodes }
+        Self::from_nodes(self.nodes.with_timeout(timeout))
     }
 
     /// Returns the timeout per request.
@@ -95,18 +102,29 @@ impl Cluster {
     }
 
     /// Sends the read that `request` builds for a consistency level. The response includes every acknowledged write,
-    /// whichever node gives it. Without a quorum it has what that node knows, so that people can still look during an outage.
+    /// whichever node gives it. Without a quorum it has what that node knows, so that people can still look during an
+    /// outage. That prints a warning, and later reads do not wait for a quorum again.
     pub async fn read_latest<R: Call>(&self, request: impl Fn(i32) -> R) -> Result<R::Answer, Failure> {
-        let started = Instant::now();
-        let impatient = self.with_timeout(QUORUM_WAIT.min(self.timeout() / 2));
-        match impatient.call(&request(v1::Consistency::Lease.into())).await {
+        let local = request(v1::Consistency::Local.into());
+        if self.lacks_quorum.load(Ordering::Relaxed) {
+            return self.call(&local).await;
+        }
+        let wait = QUORUM_WAIT.min(self.timeout() / 2);
+        match self
+            .with_timeout(wait)
+            .call(&request(v1::Consistency::Lease.into()))
+            .await
+        {
             Err(failure) if failure.exit == Exit::Unreachable => {}
             response => return response,
         }
-        let remaining = self.timeout().saturating_sub(started.elapsed()).max(self.timeout() / 2);
-        self.with_timeout(remaining)
-            .call(&request(v1::Consistency::Local.into()))
-            .await
+        let response = self
+            .with_timeout(self.timeout().saturating_sub(wait))
+            .call(&local)
+            .await?;
+        self.lacks_quorum.store(true, Ordering::Relaxed);
+        crate::output::print_stderr("warning: no quorum responded in time, so this may be out of date");
+        Ok(response)
     }
 
     /// Returns the cluster status from the first node that responds.

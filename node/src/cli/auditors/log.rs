@@ -135,11 +135,12 @@ async fn head(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
     Ok(Exit::Ok)
 }
 
-/// Fetches the log head from any reachable node.
+/// Fetches the log head from any reachable node, with local consistency.
 pub(crate) async fn get_head(cluster: &Cluster) -> Result<v1::GetHeadResponse, Failure> {
-    cluster
-        .read_latest(|consistency| v1::GetHeadRequest { consistency })
-        .await
+    let request = v1::GetHeadRequest {
+        consistency: v1::Consistency::Local.into(),
+    };
+    cluster.call(&request).await
 }
 
 async fn entry(cluster: &Cluster, output: &mut Output, entry: u64) -> Result<Exit, Failure> {

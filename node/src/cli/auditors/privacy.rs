@@ -125,11 +125,12 @@ fn days_parser() -> clap::builder::RangedI64ValueParser<u32> {
 pub(crate) async fn run(cluster: &Cluster, output: &mut Output, command: PrivacyCommand) -> Result<Exit, Failure> {
     match command {
         PrivacyCommand::Parties { target } => {
-            let request = v1::GetPartiesRequest {
-                inspection: resolve_inspection(cluster, &target).await?,
-                ..Default::default()
+            let inspection = resolve_inspection(cluster, &target).await?;
+            let request = |consistency| v1::GetPartiesRequest {
+                inspection,
+                consistency,
             };
-            let response = cluster.call(&request).await?;
+            let response = cluster.read_latest(request).await?;
             output.print_document(
                 || to_json("GetPartiesResponse", &response),
                 |layout| text::render_parties(&response, layout),
@@ -274,7 +275,7 @@ pub(crate) async fn run(cluster: &Cluster, output: &mut Output, command: Privacy
     Ok(Exit::Ok)
 }
 
-/// Resolves an inspection number or container ID with a local read, which may be stale.
+/// Resolves an inspection number or container ID, also without a quorum.
 async fn resolve_inspection(cluster: &Cluster, text: &str) -> Result<u64, Failure> {
     match inspection::parse_target(text, false)? {
         Target::Inspection(number) => Ok(number),

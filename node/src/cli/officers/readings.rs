@@ -58,11 +58,8 @@ struct SavedReadings {
 /// Saves an inspection's readings in the directory `to`. Each device and pass gets a `.readings` file with the exact
 /// bytes whose SHA-256 is in the decision log, and a `.jsonl` file with the same data as JSON Lines.
 pub(crate) async fn save(cluster: &Cluster, output: &mut Output, target: Target, to: &Path) -> Result<Exit, Failure> {
-    let request = v1::GetInspectionRequest {
-        target: Some(target),
-        ..Default::default()
-    };
-    let inspection = cluster.call(&request).await?.inspection.unwrap_or_default();
+    let response = super::inspection::fetch_inspection(cluster, target, v1::InspectionView::Unspecified).await?;
+    let inspection = response.inspection.unwrap_or_default();
     let evidence_with_readings = inspection
         .evidence
         .iter()

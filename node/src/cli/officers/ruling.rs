@@ -148,7 +148,11 @@ pub(crate) async fn queue(
     request: v1::ListCasesRequest,
 ) -> Result<Exit, Failure> {
     let filtered = request.overdue || !request.reserved_by.is_empty();
-    let response = cluster.call(&request).await?;
+    let with_consistency = |consistency| v1::ListCasesRequest {
+        consistency,
+        ..request.clone()
+    };
+    let response = cluster.read_latest(with_consistency).await?;
     output.print_document(
         || to_json("ListCasesResponse", &response),
         |layout| render_queue(&response, filtered, layout),

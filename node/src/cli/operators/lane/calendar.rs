@@ -244,6 +244,7 @@ async fn set_standard(
 async fn show_standard(cluster: &Cluster, output: &mut Output, terminal: &TerminalId) -> Result<Exit, Failure> {
     let request = v1::GetOutlookRequest {
         terminal: terminal.to_string(),
+        consistency: v1::Consistency::Quorum.into(),
         brief: true,
         ..Default::default()
     };

@@ -18,7 +18,6 @@ use tokio::time::{Instant, sleep, sleep_until};
 use tonic::{Code, Status};
 
 use super::port_clock::PortClock;
-use crate::cli::officers::inspection::fetch_inspection;
 use crate::client::{Cluster, is_stream_retryable};
 use crate::failure::{CallKind, Exit, Failure, sanitize_text};
 use crate::output::print_stderr;
@@ -235,9 +234,14 @@ impl Player<'_> {
                     permit.send(self.next_message(&mut pass));
                 }
                 _ = poll_timer.tick(), if self.result.passes > 0 || !self.reports_arrival => {
-                    let target = Target::Inspection(self.inspection);
+                    // A local read, because waiting for a quorum would hold up the samples.
+                    let request = v1::GetInspectionRequest {
+                        target: Some(Target::Inspection(self.inspection)),
+                        consistency: v1::Consistency::Local.into(),
+                        view: v1::InspectionView::Full.into(),
+                    };
                     // Ignore errors, which are expected during a leader election; the next poll retries.
-                    if let Ok(case) = fetch_inspection(self.cluster, target, v1::InspectionView::Full).await
+                    if let Ok(case) = self.cluster.call(&request).await
                         && case.inspection.as_ref().is_some_and(|case| super::has_new_pass(self.inspection_before, case))
                     {
                         return Ok(AttachmentEnd::Concluded(Box::new(case)));
