@@ -383,7 +383,7 @@ fn setup_runs_under_systemd_from_the_package_and_from_the_bare_binary() {
         )
     });
     let check_full_member = "systemctl is-enabled portcullis-scanner portcullis-worker portcullis-renew.timer
-                       for file in recovery.key pki/authority.key; do test -s /etc/portcullis/$file; runuser -u portcullis -- test ! -r /etc/portcullis/$file; done
+                       for file in member.key pki/authority.key; do test -s /etc/portcullis/$file; runuser -u portcullis -- test ! -r /etc/portcullis/$file; done
                        portcullis cluster wait --node 1 --node 2 --node 3 --timeout 1m";
     for machine in ["node-2", "node-3"] {
         site.run_on(machine, check_full_member).unwrap();

@@ -157,6 +157,8 @@ def demo_data() -> str:
     """The strings from which the demo makes its goods, names and reasons."""
     # A refusal may name an element of the uploaded file.
     strings = [file for _, _, file in REFUSED_UPLOADS]
+    # The demo composes these names of rules.
+    strings += [f"test-numbers-{name}" for name in ("first", "scanned", "held")]
     for file in (file for source in DATA_SOURCES for file in (ROOT / source).rglob("*") if file.is_file()):
         text = file.read_text(encoding="utf-8", errors="ignore")
         code = re.sub(r"^\s*(//|# ).*", "", text, flags=re.MULTILINE)

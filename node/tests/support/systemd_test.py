@@ -188,9 +188,9 @@ def two_machines(network: Network, checks: Checks) -> None:
     renew = "systemctl start portcullis-renew.service"
 
     with checks.that("the services cannot read the CA's key or the recovery key"):
-        for machine in (first, second):
+        for machine, key in ((first, "recovery.key"), (second, "member.key")):
             ensure_services_cannot_read(machine, f"{CA_DIR}/authority.key")
-            ensure_services_cannot_read(machine, "/etc/portcullis/recovery.key")
+            ensure_services_cannot_read(machine, f"/etc/portcullis/{key}")
 
     with checks.that("a certificate that is revoked on the first machine is refused by the second"):
         add_person(first, "ben", "operator")
