@@ -4,11 +4,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use portcullis_chaos::invariants::{DecodedLog, Evidence, Violation};
+use portcullis_chaos::write::CallOutcome;
 use portcullis_consensus::Disk as _;
 use portcullis_domain::codec::{Canonical as _, Reader};
 use portcullis_domain::event::Event;
 use portcullis_domain::id::Digest;
 use portcullis_ledger::replica_placement::DEFAULT_REPLICAS;
+use portcullis_proto::v1::WriteWarning;
 
 use crate::machine::Machine;
 use crate::world::{CompletenessClaim, World};
@@ -85,6 +87,17 @@ impl ReplicationTracker {
     }
 }
 
+/// Returns the entries whose writer was warned that the note is not durable.
+fn entries_with_deferred_note(evidence: &Evidence) -> BTreeSet<u64> {
+    let operations = evidence.history.operations.iter();
+    let responses = operations.filter_map(|operation| match &operation.told {
+        CallOutcome::Applied(bytes) => operation.request.decode_applied(bytes),
+        _ => None,
+    });
+    let warned = responses.filter(|applied| applied.warning() == WriteWarning::NoteNotStored);
+    warned.filter_map(|applied| applied.entry).collect()
+}
+
 pub(crate) fn check(evidence: &Evidence, world: &World, replication: &ReplicationTracker) -> Vec<Violation> {
     let (mut referenced, mut erased) = (Vec::new(), BTreeSet::new());
     for (entry, leaf) in DecodedLog::from_evidence(evidence).leaves {
@@ -99,10 +112,12 @@ pub(crate) fn check(evidence: &Evidence, world: &World, replication: &Replicatio
         .find(|(entry, id)| replication.was_replicated_late(*entry, id));
     let replicated_late = replicated_late
         .map(|(entry, id)| format!("entry {entry} was applied before its record {id} was on {DEFAULT_REPLICAS} nodes"));
-    let disks = records_by_member(world);
+    let (disks, deferred) = (records_by_member(world), entries_with_deferred_note(evidence));
     let under_replicated = referenced.iter().find_map(|(entry, id)| {
         let copies = disks.iter().filter(|disk| disk.contains(id)).count();
-        (copies < DEFAULT_REPLICAS).then(|| format!("record {id} of entry {entry} is on {copies} nodes"))
+        let is_announced_loss = copies == 0 && deferred.contains(entry);
+        (copies < DEFAULT_REPLICAS && !is_announced_loss)
+            .then(|| format!("record {id} of entry {entry} is on {copies} nodes"))
     });
     let false_reports = world
         .completeness_claims

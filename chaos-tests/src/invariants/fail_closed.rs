@@ -108,9 +108,10 @@ fn check_barrier_orders(evidence: &Evidence, log: &DecodedLog, violations: &mut 
 }
 
 /// A scan without a container number is joined to the container that seems to have been passing its lane. Checks that a
-/// wrong join is undone once the right container has been reported.
+/// wrong join is undone once the right container has been reported. Two trucks may swap equal weighings.
 fn check_scan_joins(evidence: &Evidence, log: &DecodedLog, violations: &mut Violations) {
     let (mut unidentified_records, mut identified) = (BTreeMap::new(), BTreeSet::new());
+    let mut masses_kg = BTreeMap::new();
     for operation in &evidence.history.operations {
         if let Request::SubmitScan(request) = &*operation.request
             && let Some(submitted) = &request.record
@@ -119,6 +120,7 @@ fn check_scan_joins(evidence: &Evidence, log: &DecodedLog, violations: &mut Viol
             if submitted.containers.is_empty() {
                 let response = pb::SubmitScanResponse::decode(&**response).unwrap_or_default();
                 unidentified_records.insert(response.scan.to_vec(), &submitted.record_id);
+                masses_kg.extend(gross_kg(submitted).map(|kg| (submitted.record_id.as_str(), kg)));
             } else {
                 identified.insert(&submitted.record_id);
             }
@@ -138,10 +140,25 @@ fn check_scan_joins(evidence: &Evidence, log: &DecodedLog, violations: &mut Viol
         if let Some(record_id) = unidentified_records
             .get(&id.0[..])
             .filter(|record_id| identified.contains(*record_id) && !record_id.starts_with(equipment.as_str()))
+            && !equals_own_weighing(&masses_kg, record_id, equipment.as_str())
         {
             violations.add(format!("entry {entry} joins the record of {record_id} to {equipment}"));
         }
     }
+}
+
+fn gross_kg(record: &pb::ScanRecord) -> Option<u64> {
+    let ticket: serde_json::Value = serde_json::from_slice(&record.files.first()?.content).ok()?;
+    ticket["gross_kg"].as_u64()
+}
+
+/// Returns whether `container` had the record's mass in the same convoy. A record's id is `CONTAINER/CONVOY`.
+fn equals_own_weighing(masses_kg: &BTreeMap<&str, u64>, record_id: &str, container: &str) -> bool {
+    const EQUAL_WITHIN_KG: u64 = 500;
+    let convoy = record_id.rsplit('/').next().unwrap_or_default();
+    let own = masses_kg.get(format!("{container}/{convoy}").as_str());
+    own.zip(masses_kg.get(record_id))
+        .is_some_and(|(own, joined)| own.abs_diff(*joined) <= EQUAL_WITHIN_KG)
 }
 
 /// The drift charts in alarm that forbid releasing this container.
@@ -285,6 +302,13 @@ mod tests {
     fn run_check(evidence: &Evidence) -> Vec<String> {
         let log = DecodedLog::from_evidence(evidence);
         fixture::messages(check(evidence, &log, &LogReplay::from_log(&log)))
+    }
+
+    #[test]
+    fn only_an_equal_weighing_of_the_same_convoy_may_be_swapped() {
+        let masses_kg = BTreeMap::from([("A/4", 36_464), ("B/4", 36_506), ("C/4", 36_965), ("D/5", 36_464)]);
+        let swappable = ["B", "C", "D", "E"].map(|container| equals_own_weighing(&masses_kg, "A/4", container));
+        assert_eq!(swappable, [true, false, false, false]);
     }
 
     #[test]

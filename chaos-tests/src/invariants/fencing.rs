@@ -4,8 +4,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use portcullis_domain::event::Event;
-use portcullis_domain::id::Epoch;
+use portcullis_domain::event::{Event, Leaf};
+use portcullis_domain::id::{Epoch, InspectionNo};
 use portcullis_domain::placement::ActorKey;
 use portcullis_ledger::audit::AuditInvariant;
 
@@ -43,12 +43,10 @@ fn check_barrier_orders(
         if !epochs.contains(&(ActorKey::Lane(order.lane), order.epoch)) {
             violations.add(format!("{description}, a placement that {} never had", order.lane));
         }
-        let changes_clearance = |leaf: &portcullis_domain::event::Leaf| {
-            leaf.event.clearance_change().is_some() && leaf.event.subjects().inspections == [order.inspection]
-        };
+        let is_cause = |leaf: &Leaf| can_cause_order(&leaf.event, order.inspection);
         match log.conclusion(order.entry.0) {
             Some((inspection, _)) if inspection == order.inspection => {}
-            None if log.leaf(order.entry.0).is_some_and(changes_clearance) => {}
+            None if log.leaf(order.entry.0).is_some_and(is_cause) => {}
             _ => violations.add(format!("{description}, which does not conclude that inspection")),
         }
         let position = (order.epoch, order.entry.0);
@@ -58,6 +56,12 @@ fn check_barrier_orders(
         }
         *newest = (*newest).max(position);
     }
+}
+
+/// Besides a conclusion, an order follows a change of the container's clearance, or a repeat pass, which is logged as a scan.
+fn can_cause_order(event: &Event, inspection: InspectionNo) -> bool {
+    (event.clearance_change().is_some() || matches!(event, Event::ScanRecorded { .. }))
+        && event.subjects().inspections == [inspection]
 }
 
 #[cfg(test)]

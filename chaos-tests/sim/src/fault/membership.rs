@@ -110,6 +110,8 @@ async fn call_with_retries<T>(
 pub(super) struct Replacement {
     node_to_remove: Option<u64>,
     removal_task: Option<TaskHandle<Result<pb::RemoveNodeResponse, String>>>,
+    /// Set once the cluster has refused the removal for personal records that only the node's lost disk can have.
+    force: bool,
     state: ReplacementState,
     /// The steps completed so far, for the report.
     summary: Option<String>,
@@ -132,6 +134,7 @@ impl Replacement {
         Self {
             node_to_remove: Some(removed),
             removal_task: None,
+            force: false,
             state: ReplacementState::Joining(None),
             summary: None,
         }
@@ -186,7 +189,7 @@ impl Replacement {
                 let request = pb::RemoveNodeRequest {
                     context: operator_context(world.rng.random()),
                     node,
-                    force: false,
+                    force: self.force,
                 };
                 self.removal_task = Some(world.operator.spawn(call_with_retries(
                     endpoints,
@@ -203,7 +206,11 @@ impl Replacement {
                 // The removal is accepted, but the node's vote still counts, so it must not be killed yet.
                 Some(Ok(_)) => self.state = ReplacementState::Leaving(node),
                 // Retry, because the failure may be temporary.
-                Some(Err(_)) => self.removal_task = None,
+                Some(Err(error)) => {
+                    // The refusal tells the operator to do this. The check of P21 judges what was lost.
+                    self.force |= world.slot(node).data_lost && error.contains("PERSONAL_DATA_UNAVAILABLE");
+                    self.removal_task = None;
+                }
             },
         }
     }
