@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::{Actor, Event, Leaf};
+use portcullis_domain::id::Digest;
 use portcullis_domain::inspection::Ruling;
 use portcullis_domain::sealed_reason;
 use portcullis_proto::v1 as pb;
@@ -30,7 +31,7 @@ fn is_logged_as(sent: &str, logged: &str) -> bool {
 pub(super) fn check(evidence: &Evidence, decoded_log: &DecodedLog) -> Violations {
     let mut violations = Violations::new("P1");
     let mut requests: BTreeMap<(String, String), Vec<&Operation>> = BTreeMap::new();
-    let mut sources = BTreeSet::new();
+    let (mut sources, mut derived) = (BTreeSet::new(), BTreeSet::new());
     let seen_commands = seen_command_at_invocation(evidence);
     for operation in &evidence.history.operations {
         let Some(context) = operation.request.context() else {
@@ -39,6 +40,7 @@ pub(super) fn check(evidence: &Evidence, decoded_log: &DecodedLog) -> Violations
         sources.insert(context.source.clone());
         let id = (context.source.clone(), context.request_id.clone());
         requests.entry(id).or_default().push(operation);
+        derived.extend(ids_of_similar_holds(&operation.request, context));
         let outcome = &operation.told;
         if let CallOutcome::Applied(bytes) = outcome {
             check_acknowledged(evidence, decoded_log, operation, context, bytes, &mut violations);
@@ -55,6 +57,7 @@ pub(super) fn check(evidence: &Evidence, decoded_log: &DecodedLog) -> Violations
             ));
         }
         match requests.get(id) {
+            None if derived.contains(id) => {}
             None => violations.add(format!(
                 "entries {entries:?} contain request {request} of {source}, which was never sent"
             )),
@@ -69,6 +72,19 @@ pub(super) fn check(evidence: &Evidence, decoded_log: &DecodedLog) -> Violations
         }
     }
     violations
+}
+
+/// A hold on a mistyped number also holds its near matches. Returns the source and request id that each of those gets.
+fn ids_of_similar_holds(request: &Request, context: &pb::RequestContext) -> Vec<(String, String)> {
+    let Request::PlaceHold(hold) = request else {
+        return Vec::new();
+    };
+    let Ok(typed) = EquipmentId::new(&hold.equipment_id) else {
+        return Vec::new();
+    };
+    let numbers = typed.corrections().into_iter().chain(typed.completed());
+    let ids = numbers.map(|number| Digest::of(format!("{}/{number}", context.request_id).as_bytes()));
+    ids.map(|id| (context.source.clone(), id.to_string())).collect()
 }
 
 /// The highest command number that any client had seen when each call was made, keyed by invocation order.
