@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use portcullis_chaos::invariants::{DecodedLog, Evidence, Violation};
 use portcullis_chaos::write::CallOutcome;
 use portcullis_consensus::Disk as _;
+use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::codec::{Canonical as _, Reader};
 use portcullis_domain::event::Event;
 use portcullis_domain::id::Digest;
@@ -100,8 +101,13 @@ fn entries_with_deferred_note(evidence: &Evidence) -> BTreeSet<u64> {
 
 pub(crate) fn check(evidence: &Evidence, world: &World, replication: &ReplicationTracker) -> Vec<Violation> {
     let (mut referenced, mut erased) = (Vec::new(), BTreeSet::new());
+    let mut is_loss_reported = false;
     for (entry, leaf) in DecodedLog::from_evidence(evidence).leaves {
         match &leaf.event {
+            Event::AlarmRaised {
+                alarm: AlarmKey::LostPersonal(_),
+                ..
+            } => is_loss_reported = true,
             Event::PersonalDataErased { records, .. } => erased.extend(records.iter().map(|(_, id)| *id)),
             event => referenced.extend(event.personal_records().into_iter().map(|(_, id)| (entry, id))),
         }
@@ -115,7 +121,7 @@ pub(crate) fn check(evidence: &Evidence, world: &World, replication: &Replicatio
     let (disks, deferred) = (records_by_member(world), entries_with_deferred_note(evidence));
     let under_replicated = referenced.iter().find_map(|(entry, id)| {
         let copies = disks.iter().filter(|disk| disk.contains(id)).count();
-        let is_announced_loss = copies == 0 && deferred.contains(entry);
+        let is_announced_loss = copies == 0 && deferred.contains(entry) && is_loss_reported;
         (copies < DEFAULT_REPLICAS && !is_announced_loss)
             .then(|| format!("record {id} of entry {entry} is on {copies} nodes"))
     });
